@@ -135,11 +135,17 @@ class BackgroundJob(DatabaseTask):
         """Make the next step continue from what is stored, because another process may work meanwhile."""
 
     async def read_oldest_data(self) -> None:
-        """Do the work that needs the oldest spans and logs, which `max_data_size` deletes next. Errors are logged."""
+        """Do the work that needs the oldest spans and logs, which are deleted next. Errors are logged."""
 
     def stop(self) -> None:
         """Stop `run` and cancel its current query."""
         self._scope.cancel()
+
+    async def run_now(self) -> bool:
+        """Do one step between those of `run`, and return whether it has succeeded."""
+        async with self.step_lock:
+            await self.attempt()
+            return not self._job.is_failing
 
     async def attempt(self) -> None:
         """Do one step. Its errors are logged and counted."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import math
+import time
 from collections import Counter
 from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, AsyncExitStack, asynccontextmanager
@@ -16,6 +17,7 @@ from anyio import CapacityLimiter
 from prometheus_client import CollectorRegistry
 from spanhouse_access.senders import Senders
 from spanhouse_runtime.background import start_task, stop_tasks
+from spanhouse_runtime.units import DAY_S
 from spanhouse_storage import DataDirectory, Store, StoreError, native
 from spanhouse_storage.tenant import OWN_TENANT
 from starlette.applications import Starlette
@@ -59,6 +61,8 @@ _POINTS_IDLE_SECONDS = 20.0
 _PAUSE_RETRY_SECONDS = 0.25
 # How long the start waits for the namespaces of service names. Afterwards they are loaded in the background.
 _CLAIMS_SECONDS = 5.0
+# No period of retention is shorter than a day, so newer data has time to reach the rollups.
+_OLD_DATA_SECONDS = DAY_S // 2
 
 
 class Collector:
@@ -115,8 +119,8 @@ class Collector:
                 await wait_for_spans()
 
         presence = Presence(store)
-        edges = EdgeRollup(store, config.rollup, insert_limiter, self._metrics, presence.name)
-        metric_rollup = MetricRollup(store, config.rollup, insert_limiter, self._metrics)
+        edges = self._edges = EdgeRollup(store, config.rollup, insert_limiter, self._metrics, presence.name)
+        metric_rollup = self._metric_rollup = MetricRollup(store, config.rollup, insert_limiter, self._metrics)
         self._background_jobs: dict[BackgroundJob, tuple[Callable[[], Awaitable[None]] | None, RollupLease | None]] = {
             lease: (None, None),
             edges: (wait_for_own_spans, lease),
@@ -253,6 +257,16 @@ class Collector:
     async def seal(self) -> None:
         """Begin to store the open segments now."""
         await asyncio.gather(*map(Pipeline.seal, self._pipelines))
+
+    async def roll_up_old_data(self) -> bool:
+        """Work on the data from before a long pause, and return whether the rollups have it, so that it may expire."""
+        if any(pipeline.wal.oldest_age > _OLD_DATA_SECONDS for pipeline in self._pipelines):
+            return False
+        has_metrics, has_edges = await self._metric_rollup.run_now(), await self._edges.run_now()
+        for job in self._background_jobs:
+            async with job.step_lock:
+                await job.read_oldest_data()
+        return has_metrics and has_edges and self._edges.has_rolled_up(int(time.time()) - _OLD_DATA_SECONDS)
 
     def metrics_backlog(self) -> float:
         """Return for how many seconds the oldest metric points in the WAL have waited for the store."""

@@ -15,6 +15,7 @@ from spanhouse_storage.size_limit.cutoffs import correct_cutoff, load_cutoff, re
 from spanhouse_storage.size_limit.early_moves import move_partition, select_oldest
 from spanhouse_storage.size_limit.oldest_rows import LIMITED_TABLES, POINT_TABLES, day_of, delete_before, find_cutoff
 from spanhouse_storage.size_limit.part_settings import limit_parts
+from spanhouse_storage.spare_space import SPARE_BYTES, SpareSpace
 from spanhouse_storage.table_watch import TableWatch
 from spanhouse_storage.tables import TABLES
 from spanhouse_storage.usage import Partition, read_partitions
@@ -69,6 +70,8 @@ class SizeLimit(BackgroundJob):
         store = self._store
         if store.history_since or not store.telemetry_gate.is_open:  # `promote` compares what it copies
             return
+        if store.spare_space and store.spare_space.free_bytes() < SPARE_BYTES:
+            await self._drop_days(store.spare_space)
         await correct_cutoff(store)
         self._watch.begin()
         if self.metric_rollup:
@@ -86,6 +89,15 @@ class SizeLimit(BackgroundJob):
                 partitions, allowance = await self._delete(cutoff)
         if _size(partitions) <= allowance:
             self._watch.confirm()
+
+    async def _drop_days(self, spare_space: SpareSpace) -> None:
+        """Drop the past days beyond the limit on a full disk, where no rollup and no cutoff can be written first."""
+        partitions, allowance = await self._measure()
+        cutoff = min(await find_cutoff(self._pool, partitions, allowance), int(time.time())) // DAY_S * DAY_S
+        if any(day_of(partition) < cutoff for partition in partitions):
+            self._store.size_cutoff = max(self._store.size_cutoff, cutoff)
+            spare_space.release_if_full()
+            await self._delete(cutoff)
 
     async def _delete_points(self, rollup: MetricRollup) -> None:
         """Delete days of metric points that are rolled up, and not newer than the oldest spans and logs."""

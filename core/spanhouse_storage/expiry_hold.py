@@ -2,6 +2,10 @@
 
 A clock that is far ahead looks the same as a long downtime. So expiry waits after both, until the clock goes back or
 HOLD_SECONDS have passed. The last reading of the clock is in a file, because it is needed before the engine opens.
+
+On a machine that runs two hours a week, the first jump of seven days holds the expiry for those two hours. The next
+one shows that such pauses are usual there, so it holds the expiry only for a minute, and so do all further ones. A jump
+of a year is more than twice the usual pause, and counts as a first jump again. So does any after a day without one.
 """
 
 from __future__ import annotations
@@ -12,6 +16,7 @@ import struct
 import time
 from collections.abc import Callable
 from contextlib import suppress
+from dataclasses import astuple, dataclass
 from pathlib import Path
 
 from clickhouse_connect.driver.client import Client
@@ -27,49 +32,99 @@ logger = logging.getLogger("spanhouse")
 MAX_STEP_SECONDS = DAY_S
 """The longest time between two readings of the clock that is trusted."""
 HOLD_SECONDS = DAY_S
-_MIN_SECONDS_AFTER_START = 60
-_STATE = struct.Struct("<3q")
+_SHORT_HOLD_SECONDS = 60  # in which a machine that has just started can correct its clock
+_STATE = struct.Struct("<5q")
+_STATE_WITHOUT_PAUSES = struct.Struct("<3q")  # of version 0.5.0
 # Ordinary merges delete expired rows too. No statement can stop them before they begin, but these settings can.
 _NO_MERGES = "max_number_of_merges_with_ttl_in_pool = 0, max_parts_to_merge_at_once = 1"
 _RESET_SETTINGS = "RESET SETTING max_number_of_merges_with_ttl_in_pool, max_parts_to_merge_at_once"
 _SETTINGS_AFTER_TTL = re.compile(rb"^TTL .*\nSETTINGS ", re.MULTILINE)
 
 
+@dataclass(slots=True)
+class _State:
+    """What the file has, in seconds.
+
+    read_at: the last reading of the clock.
+    jump: how far the clock has jumped since the hold began, or 0 without a hold.
+    seconds_left: until the hold may end.
+    usual_pause: the longest of the jumps that have followed each other within HOLD_SECONDS, or 0.
+    since_pause: the time since the last of them.
+    """
+
+    read_at: int
+    jump: int = 0
+    seconds_left: int = 0
+    usual_pause: int = 0
+    since_pause: int = 0
+
+    def count_time(self, seconds: int) -> None:
+        self.seconds_left = max(0, self.seconds_left - seconds)
+        self.since_pause += seconds
+        if self.since_pause >= HOLD_SECONDS:
+            self.usual_pause = 0
+
+    def count_jump(self, seconds: int) -> None:
+        self.jump += seconds
+        self.seconds_left = _SHORT_HOLD_SECONDS if seconds <= 2 * self.usual_pause else HOLD_SECONDS
+        self.usual_pause, self.since_pause = max(seconds, self.usual_pause), 0
+
+    def count_setback(self, seconds: int) -> None:
+        if seconds > MAX_STEP_SECONDS:  # the jump was a wrong clock
+            self.usual_pause = 0
+        self.jump -= seconds
+        if self.jump <= MAX_STEP_SECONDS:
+            self.jump = self.seconds_left = 0
+
+
 class ExpiryHold:
-    """Follows the clock of an engine's directory. clock: returns unix seconds. was_active: in this process."""
+    """Follows the clock of an engine's directory. clock: returns unix seconds. was_active: in this process.
+
+    Only a corrected clock ends a hold by itself. Otherwise a server calls `end`, when it has prepared the deletion.
+    """
 
     def __init__(self, engine: Path, clock: Callable[[], float] = time.time) -> None:
         self._engine = engine
         self._clock = clock
-        self._read_at, self._jump, self._seconds_left = self._load()
+        self._state = self._load()
         self._is_announced = self.was_active = False
         self._is_first_reading = True
 
     def is_active(self) -> bool:
         """Read the clock, and return whether nothing may be deleted by its age. Log when that begins and ends."""
-        now = int(self._clock())
-        step, self._read_at = now - self._read_at, now
-        if 0 <= step <= MAX_STEP_SECONDS:
-            # A hold never ends during a downtime, because a server must set a longer retention first.
-            minimum = min(self._seconds_left, _MIN_SECONDS_AFTER_START) if self._is_first_reading else 0
-            self._seconds_left = max(minimum, self._seconds_left - step)
-        else:  # Further jumps neither shorten the hold nor begin it again.
-            self._jump += step
-            self._seconds_left = (self._seconds_left or HOLD_SECONDS) if self._jump > MAX_STEP_SECONDS else 0
+        state, now = self._state, int(self._clock())
+        step, state.read_at = now - state.read_at, now
+        if step > MAX_STEP_SECONDS:
+            state.count_jump(step)
+        elif step < 0:
+            state.count_setback(-step)
+        else:
+            state.count_time(step)
+        if self._is_first_reading and state.jump:
+            state.seconds_left = max(state.seconds_left, _SHORT_HOLD_SECONDS)
         if self._is_first_reading and step * 1000 < -CLOCK_TOLERANCE_MS:
             warn_of_setback("the last run of Spanhouse", -step * 1000)
         self._is_first_reading = False
-        if self._seconds_left <= 0:
-            self._jump = self._seconds_left = 0
-        if self._is_announced != bool(self._seconds_left):
-            self._is_announced, self.was_active = not self._is_announced, True
+        if self._is_announced != bool(state.jump) or step > MAX_STEP_SECONDS:
+            self._is_announced, self.was_active = bool(state.jump), True
             self._announce()
         return self._is_announced
+
+    def may_end(self) -> bool:
+        """Read the clock, and return whether there is a hold whose time has passed."""
+        return self.is_active() and not self._state.seconds_left
+
+    def held_seconds(self) -> int:
+        """Read the clock, and return by how many seconds the hold has delayed the expiry, at least."""
+        return self._state.jump if self.is_active() else 0
+
+    def end(self) -> None:
+        self._state.jump = self._state.seconds_left = 0
 
     def save(self) -> None:
         """Store the last reading. If that fails, as on a full disk, the next start continues from an earlier one."""
         with suppress(OSError):
-            write_durably(self._engine / "clock", [_STATE.pack(self._read_at, self._jump, self._seconds_left)])
+            write_durably(self._engine / "clock", [_STATE.pack(*astuple(self._state))])
 
     def open_engine(self, connect: Callable[[], Client]) -> Client:
         """Return the first client. During a hold, the engine starts with TTL merges stopped. Raises StoreError."""
@@ -80,7 +135,7 @@ class ExpiryHold:
         client = connect()
         self.save()
         try:
-            if self._seconds_left:
+            if self._state.jump:
                 client.command("SYSTEM STOP TTL MERGES")
             for table in blocked_tables:
                 client.command(f"ALTER TABLE `{table}` {_RESET_SETTINGS}")
@@ -101,22 +156,28 @@ class ExpiryHold:
                 tables.append(path.stem)
         return tables
 
-    def _load(self) -> tuple[int, int, int]:
+    def _load(self) -> _State:
         with suppress(OSError, struct.error):
-            read_at, jump, seconds_left = _STATE.unpack((self._engine / "clock").read_bytes())
-            if read_at > 0 and 0 <= seconds_left <= HOLD_SECONDS:
-                return read_at, jump, seconds_left
+            content = (self._engine / "clock").read_bytes()
+            layout = _STATE if len(content) == _STATE.size else _STATE_WITHOUT_PAUSES
+            state = _State(*layout.unpack(content))
+            if state.read_at > 0 and 0 <= state.seconds_left <= HOLD_SECONDS:
+                return state
         # Earlier versions have no such file. The directory of a table changes with each new part.
         times = [path.lstat().st_mtime for path in self._engine.glob("store/*/*")]
-        return int(max(times, default=self._clock())), 0, 0
+        return _State(int(max(times, default=self._clock())))
 
     def _announce(self) -> None:
-        if not self._seconds_left:
+        state = self._state
+        if not state.jump:
             logger.info("old data expires again")
-            return
-        logger.warning(
-            "the clock has jumped ahead by %.1f days, or Spanhouse did not run for that long; no data expires for "
-            "%.1f hours, or until the clock is set back. Check the clock, or raise the retention to keep older data",
-            self._jump / DAY_S,
-            self._seconds_left / HOUR_S,
-        )
+        elif state.seconds_left <= _SHORT_HOLD_SECONDS:
+            logger.info("old data expires in a minute, or once it is rolled up, after a pause of Spanhouse")
+        else:
+            logger.warning(
+                "the clock has jumped ahead by %.1f days, or Spanhouse did not run for that long; no data expires for "
+                "%.1f hours, or until the clock is set back. Check the clock, or raise the retention to keep older "
+                "data",
+                state.jump / DAY_S,
+                state.seconds_left / HOUR_S,
+            )

@@ -3,25 +3,25 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Mapping
+import time
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import replace
 
 from spanhouse_storage.cold_storage import COLD_TABLES, with_move_rule
 from spanhouse_storage.config import ColdStorage, Retention
-from spanhouse_storage.errors import StoreError, is_incompatible_policy
+from spanhouse_storage.errors import StoreError, is_denied, is_incompatible_policy
+from spanhouse_storage.expired_parts import drop_expired_parts
 from spanhouse_storage.lease_keepers import BlockingLeaseKeeper
 from spanhouse_storage.schema_changes import change_schema
 from spanhouse_storage.sql import literal
 from spanhouse_storage.store import Store
-from spanhouse_storage.tables import TTLS, Ttl
+from spanhouse_storage.tables import TTLS, Period, Ttl
 from spanhouse_storage.ttl_rules import TtlRules
 
 logger = logging.getLogger(__name__)
 
 TABLE_TTL = "extract(engine_full, ' TTL (.*?)( SETTINGS|$)')"
 """SQL for the TTL clause of a table in `system.tables`, for `TtlRules.parse`."""
-POSTPONEMENT = "toIntervalYear(30)"  # the times of ClickHouse end in 2106
-"""SQL for how long restored rows are stored until a retention is applied."""
 # Without this setting, each change of a TTL downloads and rewrites all cold parts.
 _KEEP_PARTS = "materialize_ttl_recalculate_only = 1"
 _TABLES = f"""
@@ -29,22 +29,59 @@ SELECT name, {TABLE_TTL} AS ttl, storage_policy, position(engine_full, '{_KEEP_P
 FROM system.tables WHERE database IN (currentDatabase(), {{shard_database:String}})
 AND engine NOT IN ('Distributed', 'View', 'MaterializedView')
 """  # noqa: S608 - a constant
+_UNFINISHED = """
+SELECT table, mutation_id FROM system.mutations
+WHERE database = currentDatabase() AND NOT is_done AND command LIKE '%MATERIALIZE TTL%'
+"""
+_KILL = "KILL MUTATION WHERE database = currentDatabase() AND table = {table:String} AND mutation_id = {id:String}"
 
 
 def apply_retention(store: Store, retention: Retention) -> list[str]:
-    """Set how long ClickHouse stores the rows of each table, and return the changed tables. Other TTL rules stay."""
+    """Set how long ClickHouse stores the rows of each table, and return the changed tables. Other TTL rules stay.
+
+    Expired parts are dropped at once. ClickHouse applies the new periods to the other parts in the background.
+    """
     ttls = {table: TtlRules(clause) for table, clause in ttl_clauses(retention).items()}
-    if not (store.layout.is_cluster and _plan_changes(store, ttls, retention.cold)):
-        return _set_ttls(store, ttls, retention.cold)
+    if not store.layout.is_cluster:
+        return _apply_to_single_server(store, ttls, retention.cold)
+    if not _plan_changes(_read_tables(store), ttls, retention.cold):
+        return []
     # If collectors change a replicated table at the same time, the queue of changes can stall.
     with BlockingLeaseKeeper(store, "retention") as keeper:
         keeper.hold()
-        return _set_ttls(store, ttls, retention.cold, keeper.hold)
+        return _set_ttls(store, _read_tables(store), ttls, retention.cold, keeper.hold)
 
 
-def is_retention_postponed(store: Store) -> bool:
-    """Return whether the store was restored from a backup, and has had no retention since."""
-    return any(POSTPONEMENT in TtlRules.parse(row["ttl"]).expiry for row in _read_tables(store).values())
+def read_ttls(store: Store) -> dict[str, TtlRules]:
+    """Return the rules of the existing tables to which the retention applies."""
+    return {table: TtlRules.parse(row["ttl"]) for table, row in _read_tables(store).items() if table in TTLS}
+
+
+def read_periods(store: Store) -> dict[Period, int]:
+    """Return the seconds of each limited period that the store has. If its tables differ, the longest counts."""
+    periods: dict[Period, int] = {}
+    for table, rules in read_ttls(store).items():
+        if rules.seconds:
+            ttl = TTLS[table]
+            periods[ttl.period] = max(rules.seconds - ttl.margin, periods.get(ttl.period, 0))
+    return periods
+
+
+def read_unfinished_changes(store: Store) -> list[str]:
+    """Return the tables of which some parts still expire by an earlier period."""
+    return sorted({row["table"] for row in store.rows(_UNFINISHED)})
+
+
+def cancel_changes(store: Store, tables: Collection[str]) -> None:
+    """Stop applying a TTL that some tables no longer have. It would fail forever, and block all later mutations."""
+    try:
+        for row in store.rows(_UNFINISHED):
+            if row["table"] in tables:
+                store.command(_KILL, {"table": row["table"], "id": row["mutation_id"]})
+    except StoreError as error:
+        if not is_denied(error):
+            raise
+        logger.debug("cannot look for unfinished changes of the retention: %s", error)
 
 
 def ttl_clauses(retention: Retention) -> dict[str, str]:
@@ -54,21 +91,33 @@ def ttl_clauses(retention: Retention) -> dict[str, str]:
 
 def copy_retention(source: Store, target: Store) -> None:
     """Give a target the retention of a source, and the other TTL rules that need no storage policy."""
-    ttls = {table: TtlRules.parse(row["ttl"]) for table, row in _read_tables(source).items() if table in TTLS}
+    ttls = read_ttls(source)
     for table, rules in ttls.items():
         if moves := rules.moves:
             logger.warning("the TTL rules of %s that move data are not copied: %s", table, ", ".join(moves))
             ttls[table] = replace(rules, others=tuple(rule for rule in rules.others if rule not in moves))
-    _set_ttls(target, ttls)
+    _set_ttls(target, _read_tables(target), ttls)
+
+
+def _apply_to_single_server(store: Store, ttls: Mapping[str, TtlRules], cold: ColdStorage | None) -> list[str]:
+    tables = _read_tables(store)
+    # First, because the changes need free space. Also without a change, because an earlier one may be stuck.
+    new_rules = {table: replace(TtlRules.parse(tables[table]["ttl"]), expiry=ttl.expiry) for table, ttl in ttls.items()}
+    drop_expired_parts(store, new_rules, int(time.time()))
+    changed_tables = _set_ttls(store, tables, ttls, cold)
+    cancel_changes(store, [table for table, rules in new_rules.items() if not rules.clause])
+    return changed_tables
 
 
 def _read_tables(store: Store) -> dict[str, dict[str, str]]:
     return {row["name"]: row for row in store.rows(_TABLES, {"shard_database": store.layout.shard_database})}
 
 
-def _plan_changes(store: Store, ttls: Mapping[str, TtlRules], cold: ColdStorage | None) -> list[tuple[str, str]]:
+def _plan_changes(
+    tables: Mapping[str, Mapping[str, str]], ttls: Mapping[str, TtlRules], cold: ColdStorage | None
+) -> list[tuple[str, str]]:
     """Return each table that needs a change, with the clause of ALTER. A table that has other rules keeps its own."""
-    tables, changes = _read_tables(store), []
+    changes = []
     for table, ttl in ttls.items():
         current = TtlRules.parse(tables[table]["ttl"])
         wanted = replace(ttl, others=current.others or ttl.others)
@@ -79,21 +128,21 @@ def _plan_changes(store: Store, ttls: Mapping[str, TtlRules], cold: ColdStorage 
             if not tables[table]["keeps_parts"]:
                 changes.append((table, f"MODIFY SETTING {_KEEP_PARTS}"))
         if _without_spaces(current.clause) != _without_spaces(wanted.clause):
-            # Waiting until the new limit is applied to all parts would block every other change of a cluster's tables.
+            # The mutation of the parts can take forever: the disk may be full, or a replica or a volume may be down.
             # With a separate MATERIALIZE TTL, a replica that was down could apply the old limit instead.
-            # A single server does not wait for parts on another volume, which may be down.
-            settings = " SETTINGS alter_sync = 0" if store.layout.is_cluster or current.moves else ""
-            changes.append((table, (f"MODIFY TTL {wanted.clause}" if wanted.clause else "REMOVE TTL") + settings))
+            change = f"MODIFY TTL {wanted.clause}" if wanted.clause else "REMOVE TTL"
+            changes.append((table, f"{change} SETTINGS alter_sync = 0"))
     return changes
 
 
 def _set_ttls(
     store: Store,
+    tables: Mapping[str, Mapping[str, str]],
     ttls: Mapping[str, TtlRules],
     cold: ColdStorage | None = None,
     before_change: Callable[[], None] = lambda: None,
 ) -> list[str]:
-    changes = _plan_changes(store, ttls, cold)
+    changes = _plan_changes(tables, ttls, cold)
     for table, change in changes:
         try:
             change_schema(store, f"ALTER TABLE {store.layout.local_table(table)} {change}", before_change)

@@ -72,10 +72,14 @@ class SpareSpace:
                     return
             write()
 
+    def free_bytes(self) -> int:
+        disk = os.statvfs(self._path.parent)
+        return disk.f_bavail * disk.f_frsize
+
     def release_if_full(self) -> None:
-        """Free the space that the engine needs to start."""
+        """Free the space that the engine needs to start, or to drop a part."""
         with suppress(OSError):
-            while self._free_bytes() < _STEP and self._release():
+            while self.free_bytes() < _STEP and self._release():
                 pass
 
     @contextmanager
@@ -111,7 +115,7 @@ class SpareSpace:
         """Enlarge the file up to `target` bytes, as long as `margin` bytes of the disk stay free."""
         with suppress(OSError), self._path.open("ab", buffering=0) as file:
             size = file.tell()
-            missing = min(target - size, self._free_bytes() - margin)
+            missing = min(target - size, self.free_bytes() - margin)
             if missing > 0 and hasattr(os, "posix_fallocate"):
                 with suppress(OSError):
                     os.posix_fallocate(file.fileno(), size, missing)
@@ -124,10 +128,6 @@ class SpareSpace:
             return self._path.stat().st_size
         except OSError:
             return 0
-
-    def _free_bytes(self) -> int:
-        disk = os.statvfs(self._path.parent)
-        return disk.f_bavail * disk.f_frsize
 
 
 def _try_write(write: Callable[[], None]) -> bool:

@@ -5,10 +5,26 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 
+from spanhouse_runtime.units import DAY_S, HOUR_S, MINUTE_S
+
+POSTPONEMENT = "toIntervalYear(30)"  # the times of ClickHouse end in 2106
+"""SQL for how much longer restored rows are stored until a retention is applied."""
+
 _QUOTED = re.compile(r"'(?:\\.|[^'\\])*'|`(?:\\.|[^`\\])*`")
 _INNERMOST_BRACKETS = re.compile(r"[(\[][^()\[\]]*[)\]]")
 _ACTION = re.compile(r" (?:TO DISK|TO VOLUME|RECOMPRESS|WHERE|GROUP BY) ")
 _ASSIGNMENT = re.compile(r"\s*[\w.]+ = ")
+_UNIT_SECONDS = {
+    "Second": 1,
+    "Minute": MINUTE_S,
+    "Hour": HOUR_S,
+    "Day": DAY_S,
+    "Week": 7 * DAY_S,
+    "Month": 31 * DAY_S,
+    "Quarter": 92 * DAY_S,
+    "Year": 366 * DAY_S,
+}
+_INTERVAL = re.compile(rf"toInterval({'|'.join(_UNIT_SECONDS)})\((\d+)\)")
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,6 +60,17 @@ class TtlRules:
     @property
     def clause(self) -> str:
         return ", ".join(rule for rule in (self.expiry, *self.others) if rule)
+
+    @property
+    def is_postponed(self) -> bool:
+        """Whether the table was restored from a backup, and has had no retention since."""
+        return POSTPONEMENT in self.expiry
+
+    @property
+    def seconds(self) -> int:
+        """For how long rows are stored, not counting a postponement, or 0 if they stay forever."""
+        intervals = _INTERVAL.findall(self.expiry.replace(POSTPONEMENT, ""))
+        return sum(_UNIT_SECONDS[unit] * int(count) for unit, count in intervals)
 
     @property
     def moves(self) -> tuple[str, ...]:

@@ -17,6 +17,7 @@ from spanhouse_server.component_config import access_config, retention
 from spanhouse_server.configuration.settings import Settings
 from spanhouse_server.maintenance import endpoints as maintenance_api
 from spanhouse_server.maintenance.maintenance import Maintenance
+from spanhouse_server.stored_retention import keep_longer_periods
 from spanhouse_storage import DataDirectory, Store
 from starlette.types import Message, Scope
 
@@ -30,6 +31,7 @@ class InProcess:
     url = ""
 
     def __init__(self, store: Store, settings: Settings, data: DataDirectory | None) -> None:
+        settings = keep_longer_periods(store, settings)
         self._access = AccessControl(store, access_config(settings))
         operations = Operations(store, QueryConfig(retention=retention(settings)), self._access)
         endpoints = bind(maintenance_api.ENDPOINTS, Maintenance(settings, store, data))

@@ -6,6 +6,7 @@ import asyncio
 import logging
 import threading
 import time
+from collections.abc import Awaitable, Callable
 from concurrent.futures import Future, wait
 from contextlib import AsyncExitStack
 
@@ -26,8 +27,8 @@ from spanhouse_storage import (
 )
 from spanhouse_storage.cold_storage import check_cold_storage
 from spanhouse_storage.errors import code_of
-from spanhouse_storage.expiry import Expiry
-from spanhouse_storage.retention import is_retention_postponed
+from spanhouse_storage.expiry import Expiry, end_hold_if_full
+from spanhouse_storage.retention import read_ttls
 from spanhouse_storage.secret_keys import UnreadableSecret
 from spanhouse_storage.size_limit.cutoffs import correct_cutoff, load_cutoff
 from spanhouse_storage.size_limit.part_settings import reset_parts
@@ -37,6 +38,7 @@ from spanhouse_server.component_config import retention, store_config
 from spanhouse_server.configuration.settings import Settings
 from spanhouse_server.errors import ConfigurationError
 from spanhouse_server.shutdown import Shutdown
+from spanhouse_server.stored_retention import keep_longer_periods, report_kept_periods
 
 logger = logging.getLogger("spanhouse")
 
@@ -67,6 +69,13 @@ async def connect(settings: Settings, shutdown: Shutdown, *, create_database: bo
             return None
 
 
+async def choose_periods(store: Store, settings: Settings) -> Settings:
+    """Return the settings with the periods of retention that apply to this store. Raises StoreError."""
+    effective = await asyncio.to_thread(keep_longer_periods, store, settings)
+    report_kept_periods(settings, effective)
+    return effective
+
+
 async def prepare_cold_storage(store: Store, settings: Settings) -> None:
     """Check the options of cold storage, before any table changes. Raises StoreError."""
     if cold := retention(settings).cold:
@@ -77,9 +86,7 @@ def prepare_for_inserts(store: Store, settings: Settings, stack: AsyncExitStack)
     """Bring the schema and the retention up to date, as far as a collector may. Blocks, and raises StoreError."""
     if store.layout.is_cluster:  # replicated tables do not accept the migrations of several processes at once
         check_schema(store)
-        stopping = threading.Event()
-        stack.callback(stopping.set)
-        _begin_retention(store, retention(settings), stopping)
+        _begin_retention(store, retention(settings), stack)
         return
     migrations = migrate(store, retention=retention(settings))
     if migrations and migrations[0].version == 1:
@@ -88,8 +95,9 @@ def prepare_for_inserts(store: Store, settings: Settings, stack: AsyncExitStack)
         return
     for migration in migrations:
         logger.info("applied migration %d (%s)", migration.version, migration.name)
+    end_hold_if_full(store, _min_free_bytes(settings))
     if not (store.expiry_hold and store.expiry_hold.is_active()):  # otherwise `follow_clock` does it later
-        _set_retention(store, retention(settings))
+        _begin_retention(store, retention(settings), stack)
 
 
 async def prepare_secrets(store: Store, settings: Settings, tasks: BackgroundTasks, *, collects: bool) -> None:
@@ -114,14 +122,20 @@ async def prepare_secrets(store: Store, settings: Settings, tasks: BackgroundTas
         tasks.start(repetition, "encryption")
 
 
-def follow_clock(store: Store, settings: Settings, tasks: BackgroundTasks) -> None:
-    """Warn when the clock is set back, and let the embedded engine delete expired rows while it can be trusted."""
+def follow_clock(
+    store: Store, settings: Settings, tasks: BackgroundTasks, roll_up: Callable[[], Awaitable[bool]] | None = None
+) -> None:
+    """Warn when the clock is set back, and let the embedded engine delete expired rows while it can be trusted.
+
+    roll_up: see `Expiry`.
+    """
     watch, hold = ClockWatch(), store.expiry_hold
 
     def set_retention() -> None:
         _set_retention(store, retention(settings))
 
-    expiry = Expiry(store, set_retention if hold.was_active else None) if hold else None
+    after_hold = set_retention if hold and hold.was_active else None
+    expiry = Expiry(store, after_hold, roll_up=roll_up, min_free_bytes=_min_free_bytes(settings)) if hold else None
 
     async def check() -> None:
         if setback := watch.read_setback():
@@ -150,9 +164,15 @@ async def follow_size_limit(store: Store, settings: Settings, tasks: BackgroundT
         await Job("undo the table settings of max_data_size", lambda: reset_parts(store)).attempt()
 
 
-def _begin_retention(store: Store, limits: Retention, stopping: threading.Event) -> None:
-    """Set the retention of a cluster in a thread, and wait briefly. An earlier change can block this for minutes."""
+def _min_free_bytes(settings: Settings) -> int:
+    return 2 * settings.disk_reserve  # with less, log records are rejected
+
+
+def _begin_retention(store: Store, limits: Retention, stack: AsyncExitStack) -> None:
+    """Set the retention in a thread, and wait briefly. A full disk or an earlier change can block this for long."""
     result: Future[None] = Future()
+    stopping = threading.Event()
+    stack.callback(stopping.set)
 
     def run() -> None:
         try:
@@ -169,7 +189,7 @@ def _begin_retention(store: Store, limits: Retention, stopping: threading.Event)
     threading.Thread(target=run, name="retention", daemon=True).start()
     if wait([result], _RETENTION_WAIT_SECONDS).done:
         return result.result()
-    logger.warning("the cluster has not taken the new retention yet, continuing in the background")
+    logger.warning("the store has not taken the new retention yet, continuing in the background")
     return result.add_done_callback(log_failure)
 
 
@@ -190,7 +210,7 @@ def _apply_until_done(store: Store, limits: Retention, stopping: threading.Event
 
 
 def _set_retention(store: Store, limits: Retention) -> None:
-    is_restored = store.is_embedded and is_retention_postponed(store)
+    is_restored = store.is_embedded and any(rules.is_postponed for rules in read_ttls(store).values())
     tables = apply_retention(store, limits)
     if is_restored:
         logger.info("the retention options now apply to the restored data")

@@ -1,6 +1,7 @@
 """Expiry in the embedded engine, with a clock that jumps. The engine itself has the right time, and old rows."""
 
 import os
+import struct
 import time
 
 import anyio
@@ -32,6 +33,8 @@ class Process:
 
     def is_held_at(self, seconds):
         self.seconds = seconds
+        if self.hold.may_end():
+            self.hold.end()
         is_active = self.hold.is_active()
         self.hold.save()
         return is_active
@@ -42,16 +45,43 @@ def start_at(path, seconds):
     return Process(path, seconds).is_held_at(seconds)
 
 
-def test_hold_lasts_a_day_whatever_restarts_and_further_jumps_there_are(tmp_path, caplog):
+def run_at(path, seconds, hours=2):
+    """Return whether expiry is held back at the start of a process, after a minute, and at its end."""
+    process = Process(path, seconds)
+    return [process.is_held_at(seconds + passed) for passed in (0, 60, hours * HOUR)]
+
+
+def test_hold_lasts_a_day_whatever_restarts_there_are(tmp_path, caplog):
     assert [start_at(tmp_path, seconds) for seconds in (0, DAY, 2 * DAY)] == [False] * 3
     assert start_at(tmp_path, 12 * DAY)
     assert "jumped ahead by 10.0 days" in caplog.text
     assert start_at(tmp_path, 12 * DAY + 20 * HOUR)
-    assert start_at(tmp_path, 90 * DAY)
     assert "no data expires for 4.0 hours" in caplog.messages[-1]
-    assert start_at(tmp_path, 90 * DAY + 4 * HOUR - 1)
-    process = Process(tmp_path, 0)
-    assert [process.is_held_at(90 * DAY + 4 * HOUR + seconds) for seconds in (0, 60)] == [True, False]
+    assert run_at(tmp_path, 12 * DAY + 22 * HOUR) == [True, True, False]
+
+
+def test_data_expires_from_the_second_week_on_if_the_machine_runs_two_hours_a_week(tmp_path):
+    weeks = [run_at(tmp_path, week * 7 * DAY) for week in range(30)]
+    assert weeks == [[False] * 3, [True] * 3] + [[True, False, False]] * 28
+
+
+def test_jump_far_beyond_the_usual_pause_holds_for_a_day(tmp_path):
+    for week in range(3):
+        run_at(tmp_path, week * 7 * DAY)
+    assert run_at(tmp_path, 400 * DAY) == [True] * 3
+    assert run_at(tmp_path, 14 * DAY + 3 * HOUR) == [False] * 3
+    assert run_at(tmp_path, 300 * DAY) == [True] * 3, "a wrong clock is no usual pause"
+
+
+def test_pause_is_no_longer_usual_after_a_day_without_one(tmp_path):
+    run_at(tmp_path, 0)
+    assert run_at(tmp_path, 30 * DAY, hours=24) == [True, True, False]
+    assert run_at(tmp_path, 40 * DAY) == [True] * 3
+
+
+def test_hold_of_an_earlier_version_continues(tmp_path):
+    (tmp_path / "clock").write_bytes(struct.pack("<3q", START, 9 * DAY, 2 * HOUR))
+    assert run_at(tmp_path, 0) == [True, True, False]
 
 
 def test_hold_does_not_end_during_a_downtime_but_a_minute_after_the_start(tmp_path):
@@ -99,8 +129,12 @@ async def test_engine_deletes_nothing_from_its_start_until_the_hold_ends(embedde
 
     last_run._block_merges(is_held=True)  # as if a process was killed during its start
     with embedded_stores.reopen(tmp_path) as store:
-        calls = []
-        job = Expiry(store, lambda: calls.append(1))
+        calls, is_rolled_up = [], anyio.Event()
+
+        async def roll_up():
+            return is_rolled_up.is_set()
+
+        job = Expiry(store, lambda: calls.append(1), roll_up=roll_up)
         await job.step()
         for table in ("important_traces", "audit_log"):
             store.command(f"OPTIMIZE TABLE {table} FINAL")
@@ -109,6 +143,9 @@ async def test_engine_deletes_nothing_from_its_start_until_the_hold_ends(embedde
         for hours in (13, 26):
             store.expiry_hold._clock = lambda hours=hours: time.time() + hours * HOUR
             await job.step()
+        assert (store.rows(ROWS), calls, store.expiry_hold.is_active()) == ([{"rows": 2}], [], True)
+        is_rolled_up.set()
+        await job.step()
         assert calls == [1]
         with anyio.fail_after(MAX_SECONDS):
             while store.rows(ROWS) != [{"rows": 0}]:  # a loaded machine may need another turn

@@ -2,6 +2,8 @@ import time
 
 import pytest
 from spanhouse_storage import Retention, apply_retention, migrate
+from spanhouse_storage.retention import read_unfinished_changes
+from spanhouse_storage.tables import TTLS
 
 from tests.support.polling import eventually
 from tests.support.spans import SECOND, SERVER, request, segment, span
@@ -61,3 +63,45 @@ def test_only_changed_tables_are_altered(empty_store):
         "metric_exponential_histograms_1d",
         "metric_rolled",
     ]
+
+
+@pytest.mark.slow
+def test_expired_parts_go_although_no_mutation_can_run(empty_store):
+    migrate(empty_store)
+    empty_store.command("SYSTEM STOP MERGES red_1m")
+    for minutes in (90 * 1440, 2 * 1440 + 2, 2 * 1440 - 30):  # the last two usually share a partition
+        empty_store.command(f"INSERT INTO red_1m (minute, spans) SELECT now() - INTERVAL {minutes} MINUTE, {minutes}")
+
+    apply_retention(empty_store, SHORT)
+
+    assert empty_store.rows("SELECT spans FROM red_1m") == [{"spans": 2 * 1440 - 30}]
+    assert "red_1m" in read_unfinished_changes(empty_store)
+
+
+@pytest.mark.slow
+def test_unfinished_change_does_not_block_a_table_that_loses_its_limit(empty_store):
+    migrate(empty_store)
+    empty_store.command("SYSTEM STOP MERGES red_1d")
+    empty_store.command("INSERT INTO red_1d (day) SELECT now()")
+    apply_retention(empty_store, SHORT)
+    apply_retention(empty_store, Retention())
+    empty_store.command("SYSTEM START MERGES red_1d")
+
+    empty_store.command("ALTER TABLE red_1d DELETE WHERE true SETTINGS mutations_sync = 1")
+
+    assert empty_store.rows("SELECT day FROM red_1d") == []
+
+
+@pytest.mark.not_on_cluster
+@pytest.mark.slow
+def test_tables_with_partitions_by_time_expire_by_that_time(store):
+    """Parts are dropped by the times that ClickHouse records for the column of their partition key."""
+    columns = store.rows(
+        "SELECT table, name FROM system.columns"
+        " WHERE database = currentDatabase() AND is_in_partition_key AND type LIKE '%Date%'"
+    )
+    partition_columns = {row["table"]: row["name"] for row in columns if row["table"] in TTLS}
+    assert partition_columns.pop("trace_index") == "day"  # that of `last`
+    assert "spans_v2" in partition_columns
+    for table, column in partition_columns.items():
+        assert TTLS[table].time in (column, f"toDateTime({column})"), table

@@ -7,7 +7,7 @@ from spanhouse_storage.backup.archive import open_archive
 from spanhouse_storage.backup.creation import back_up_all
 from spanhouse_storage.backup.restoration import restoring
 from spanhouse_storage.promotion.tables import read_tables
-from spanhouse_storage.retention import TABLE_TTL, copy_retention
+from spanhouse_storage.retention import TABLE_TTL, copy_retention, read_periods
 from spanhouse_storage.size_limit.part_settings import limit_parts, reset_parts
 from spanhouse_storage.ttl_rules import TtlRules
 
@@ -42,6 +42,19 @@ def test_rule_of_the_retention_is_found_at_each_position(others):
     assert TtlRules.parse(", ".join(others)) == TtlRules("", others)
 
 
+@pytest.mark.parametrize(
+    ("clause", "days"),
+    [
+        (f"{logs_expiry(9)}, {RECOMPRESS}", 9),
+        ("toDateTime(ts) + toIntervalWeek(2)", 14),
+        (f"greatest(toDateTime(ts), ({logs_expiry(9)}) + toIntervalYear(30))", 9),
+        (RECOMPRESS, 0),
+    ],
+)
+def test_period_is_read_from_the_rule_that_deletes(clause, days):
+    assert TtlRules.parse(clause).seconds == days * DAY
+
+
 @pytest.mark.slow
 @pytest.mark.not_on_cluster
 def test_rules_of_an_operator_survive_all_changes_of_the_ttl(embedded_stores, tmp_path):
@@ -64,6 +77,7 @@ def test_rules_of_an_operator_survive_all_changes_of_the_ttl(embedded_stores, tm
     new.path.mkdir()
     config = StoreConfig(engine=EmbeddedConfig(path=new.engine))
     with open_archive(path) as archive, restoring(archive, new, config, print) as store:
+        assert read_periods(store)["logs"] == 9 * DAY
         apply_retention(store, Retention())
         assert read_ttl(store, "logs") == f"{logs_expiry(7)}, {MOVE}, {RECOMPRESS}"
         assert read_ttl(store, "red_1d") == DELETE_SOME

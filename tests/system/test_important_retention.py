@@ -27,7 +27,7 @@ def test_failed_trace_outlives_the_retention_of_spans_and_logs(tmp_path):
         trace, logs = server.get_json(path), server.get_json(f"{path}/logs")["logs"]
         eventually(lambda: "failed" in server.get_json(f"{path}/retention")["reasons"])
         assert server.stop() == 0
-    with running_server("up", data) as server:
+    with running_server("up", data, "--retention-spans=7d", "--retention-logs=7d") as server:
         eventually(lambda: server.get(f"/api/v1/traces/{ordinary.trace_id.hex()}")[0] == 404)
         eventually(lambda: not server.get_json("/api/v1/logs", from_="now-30d")["logs"])
         assert (server.get_json(path), server.get_json(f"{path}/logs")["logs"]) == (trace, logs)

@@ -19,6 +19,7 @@ from spanhouse_calls.rollup_tables import DAYS, HOURS, MINUTES
 from spanhouse_runtime.clock_steps import CLOCK_TOLERANCE_MS, warn_of_setback
 from spanhouse_runtime.units import DAY_S, HOUR_S, MINUTE_MS, MINUTE_S, unix_milliseconds
 from spanhouse_storage import Store
+from spanhouse_storage.expiry import expiry_time
 from spanhouse_storage.table_watch import TableWatch
 
 from spanhouse_collector.background_job import BackgroundJob
@@ -142,6 +143,11 @@ class EdgeRollup(BackgroundJob):
         """The unix seconds before which the last step has left no work. A call can begin in the previous minute."""
         waiting = (start for _, start in self._pending if start >= self._store.size_cutoff)
         return min((self._settled_until, *waiting)) - MINUTE_S
+
+    def has_rolled_up(self, until: int) -> bool:
+        """Return whether the last step has left no minute or hour before a time, in unix seconds."""
+        times = (self.needs_spans_since, self._tiers_until, self._earliest_change or until)
+        return min(times) >= until
 
     def is_due(self) -> bool:
         if self._watch.has_changed():
@@ -292,7 +298,7 @@ class EdgeRollup(BackgroundJob):
         seconds, lookback, cutoff = now // 1000, self._config.lookback * MINUTE_S, self._store.size_cutoff
         # If `max_data_size` leaves only minutes, far more calls arrive late than last longer than a minute.
         after_cutoff = max(cutoff + MINUTE_S, min(cutoff + lookback, seconds - lookback))
-        return max(seconds - self._config.retention.spans + lookback, after_cutoff)
+        return max(expiry_time(self._store, seconds) - self._config.retention.spans + lookback, after_cutoff)
 
     async def _roll_up(self, due: Sequence[Unit], now: int) -> list[Unit]:
         """Compute the edges of some minutes, and return those that were published. The others stay due."""
@@ -334,7 +340,8 @@ class EdgeRollup(BackgroundJob):
         """Compute edges by hour and day when an hour ends or an earlier one has changed, at most once a minute."""
         if self._has_due_tiers(now, settled_until):
             until = settled_until // HOUR_S * HOUR_S
-            minutes_since = (now // 1000 - self._config.retention.minutes) // DAY_S * DAY_S + DAY_S
+            expired_before = expiry_time(self._store, now // 1000) - self._config.retention.minutes
+            minutes_since = expired_before // DAY_S * DAY_S + DAY_S
             since = max(self._tiers_changed_since(now), minutes_since)
             await self._tiers.step(self._version(), settled_until=settled_until, since=since)
             self._last_tier_step, self._tiers_until, self._earliest_change = now, until, None

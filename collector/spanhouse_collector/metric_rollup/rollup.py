@@ -12,6 +12,7 @@ from typing import Any, ClassVar
 from anyio import CapacityLimiter
 from spanhouse_runtime.units import unix_milliseconds
 from spanhouse_storage import QueryLimits, Store, StoreError, StoreUnavailable
+from spanhouse_storage.expiry import expiry_time
 from spanhouse_storage.table_watch import TableWatch
 
 from spanhouse_collector.background_job import BackgroundJob
@@ -131,7 +132,7 @@ class MetricRollup(BackgroundJob):
         hours = await self._find_due_hours(settled_until, now)
         errors = await self._roll_up_all(hours, self._roll_up_hour, now - _INSERT_MARGIN_MS)
         hours_done = await self._now()
-        days = await self._rows(_DUE_DAYS, settled=settled_until, earliest=self._earliest_day(now))
+        days = await self._rows(_DUE_DAYS, settled=settled_until, earliest=self._earliest_day(self._expiry_time(now)))
         errors += await self._roll_up_all(days, self._roll_up_day, hours_done)
         if hours or days:
             self.relax_slices()
@@ -149,7 +150,9 @@ class MetricRollup(BackgroundJob):
         return earliest if earliest > self._earliest_new_hour(now) else 0
 
     async def _find_due_hours(self, settled: int, now: int) -> list[_Period]:
-        earliest, earliest_new = self._earliest_hour(now), self._earliest_new_hour(now)
+        expired_at = self._expiry_time(now)
+        earliest = max(self._earliest_hour(expired_at), self._store.points_deleted_before(now // 1000))
+        earliest_new = self._earliest_new_hour(expired_at)
         return await self._rows(_DUE_HOURS, settled=settled, earliest=earliest, earliest_new=earliest_new)
 
     async def _roll_up_all(
@@ -196,6 +199,9 @@ class MetricRollup(BackgroundJob):
         """Return the kinds of histograms that a tenant has sent. Statements for others would take as long."""
         types = {row["type"] for row in await self._rows(_TYPES, tenant=period["tenant"])}
         return [kind for kind in HISTOGRAM_KINDS if kind.type in types]
+
+    def _expiry_time(self, now: int) -> int:
+        return expiry_time(self._store, now // 1000) * 1000
 
     def _earliest_hour(self, now: int) -> int:
         """Return the first end of an hour whose points do not expire during the work, in unix seconds."""

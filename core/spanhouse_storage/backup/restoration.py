@@ -19,10 +19,10 @@ from spanhouse_storage.damage import checks
 from spanhouse_storage.damage.links import METADATA_LINK
 from spanhouse_storage.damage.repair import set_aside
 from spanhouse_storage.data_dir import DataDirectory
-from spanhouse_storage.retention import POSTPONEMENT
+from spanhouse_storage.retention import cancel_changes
 from spanhouse_storage.store import Store, open_store
 from spanhouse_storage.tables import TTLS, Period
-from spanhouse_storage.ttl_rules import TtlRules
+from spanhouse_storage.ttl_rules import POSTPONEMENT, TtlRules
 
 _TTL_CLAUSE = re.compile(rb"^TTL (.*)\n", re.MULTILINE)
 _WITH_ROWS = "SELECT DISTINCT table FROM system.parts WHERE database = currentDatabase() AND active AND rows > 0"
@@ -61,11 +61,11 @@ def restoring(
     link = data.engine / METADATA_LINK
     link.parent.mkdir(exist_ok=True)
     link.symlink_to(f"../{archive.manifest.metadata}")
-    other_rules = _remove_ttls(link)
+    ttls = _remove_ttls(link)
     report("Opening the database.")
     with closing(open_store(config, for_repair=True)) as store:
         asyncio.run(_check_parts(store, report, skips_damaged=skips_damaged))
-        _postpone_expiry(store, dict.fromkeys(_expiring_tables(store), ()) | other_rules)
+        _postpone_expiry(store, dict.fromkeys(_expiring_tables(store), TtlRules()) | ttls)
         yield store
     for name in DIRECTORIES:
         _sync_tree(data.path / name)
@@ -101,29 +101,29 @@ def _expiring_tables(store: Store) -> list[str]:
     return [row["table"] for row in store.rows(_WITH_ROWS) if row["table"] in TTLS]
 
 
-def _remove_ttls(metadata: Path) -> dict[str, tuple[str, ...]]:
+def _remove_ttls(metadata: Path) -> dict[str, TtlRules]:
     """Edit the definitions of the tables, because the engine begins to delete expired rows as soon as it opens.
 
-    Return the rules of an operator, by table.
+    Return the removed rules, by table.
     """
-    other_rules = {}
+    ttls = {}
     for path in metadata.glob("*.sql"):
         if path.stem in TTLS and (clause := _TTL_CLAUSE.search(path.read_bytes())):
-            if others := TtlRules.parse(clause[1].decode()).others:
-                other_rules[path.stem] = others
+            ttls[path.stem] = TtlRules.parse(clause[1].decode())
             path.write_bytes(_TTL_CLAUSE.sub(b"", path.read_bytes()))
-    return other_rules
+    return ttls
 
 
-def _postpone_expiry(store: Store, tables: Mapping[str, tuple[str, ...]]) -> None:
+def _postpone_expiry(store: Store, ttls: Mapping[str, TtlRules]) -> None:
     """Replace the expiry that each part has recorded. ClickHouse would act on it before it applies a longer one."""
     store.command("SYSTEM STOP TTL MERGES")
-    for table, other_rules in tables.items():
+    cancel_changes(store, TTLS)
+    for table, rules in ttls.items():
         time = TTLS[table].time
-        expiry = f"greatest({time}, {time} + {POSTPONEMENT})"  # the sum overflows for rows that never expire
-        store.command(
-            f"ALTER TABLE {table} MODIFY TTL {TtlRules(expiry, other_rules).clause} SETTINGS mutations_sync = 1"
-        )
+        # The period stays in the clause for a start that sets none. The sum overflows for rows that never expire.
+        expiry = f"greatest({time}, {time} + toIntervalSecond({rules.seconds}) + {POSTPONEMENT})"
+        clause = TtlRules(expiry, rules.others).clause
+        store.command(f"ALTER TABLE {table} MODIFY TTL {clause} SETTINGS mutations_sync = 1")
 
 
 def _sync_tree(directory: Path) -> None:

@@ -14,6 +14,7 @@ from dataclasses import replace
 from spanhouse_runtime.priority import Priority
 from spanhouse_runtime.units import DAY_NS, HOUR_S, MINUTE_NS, MINUTE_S, SECOND_NS
 from spanhouse_storage import QueryPool, QueryTimeout, QueryTooLarge, Store
+from spanhouse_storage.expiry import expiry_time
 from spanhouse_storage.table_watch import TableWatch
 
 from spanhouse_query.config import QueryConfig
@@ -85,7 +86,7 @@ class Archiver:
         limit = _DELETION_DELAY_SECONDS if before_deletion else _BACKLOG_SECONDS
         self._watch.begin()
         now = int(time.time())
-        since = max(now - self._config.retention.spans, self._store.size_cutoff)
+        since = max(expiry_time(self._store, now) - self._config.retention.spans, self._store.size_cutoff)
         await self._keep_incident_examples(max(since, self._incidents_since if self._incidents_since < now else 0))
         self._incidents_since = now - _COMMIT_SECONDS
         await self._progress.find_hours(since)

@@ -28,7 +28,7 @@ from spanhouse_server.errors import ConfigurationError
 _PRECEDENCE = ("default", "file", "environment", "flag")
 # Everything before the host of a URL may contain a password, also in an invalid URL.
 _CREDENTIALS = re.compile(r"(\w+://)?.*@", re.DOTALL)
-_RETENTION_ORDER = (
+RETENTION_ORDER = (
     *pairwise(("retention_spans", "retention_minutes", "retention_hours", "retention_days")),
     *(("retention_spans", "retention_important"), ("retention_points", "retention_minutes")),
 )
@@ -102,7 +102,7 @@ def load(
         except (OSError, RuntimeError) as error:  # of a path
             reason = error.strerror if isinstance(error, OSError) else "the home directory is unknown"
             invalid.append(Problem(origins[name], f"cannot use {text!r} for {name}: {reason}"))
-    settings = Settings(**values)
+    settings = Settings(**values, chosen_options=frozenset(values))
     for name in _FOLLOW_SPANS:
         if name not in values and getattr(settings, name) < settings.retention_spans:
             values[name], origins[name] = settings.retention_spans, origins["retention_spans"]
@@ -146,7 +146,7 @@ def _find_conflicts(settings: Settings, origins: Mapping[str, Origin]) -> Iterat
     if settings.member and settings.members and settings.member not in (names := dict(settings.members)):
         yield Problem(origins["member"], f"members has no {settings.member!r}; it has: {', '.join(names)}")
     yield from _find_cold_storage_conflicts(settings, origins)
-    for finer, coarser in _RETENTION_ORDER:
+    for finer, coarser in RETENTION_ORDER:
         limit = getattr(settings, coarser)
         if limit is not None and limit < (getattr(settings, finer) or 0):
             texts = [OPTIONS[name].type.format(getattr(settings, name)) for name in (finer, coarser)]

@@ -8,7 +8,7 @@ with the flag `--data-dir`. `python -m docs.tables` writes docs/reference/config
 from __future__ import annotations
 
 import os
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, field, fields
 from pathlib import Path
 
 from spanhouse_runtime.units import DAY_S
@@ -553,6 +553,9 @@ class Settings:
         "start.",
     )
 
+    chosen_options: frozenset[str] = field(default=frozenset(), compare=False)
+    """The names of the options that a flag, a variable or the file has set. This is no option itself."""
+
     @property
     def embedded(self) -> bool:
         """Whether data is stored in the ClickHouse engine inside this process, not on a ClickHouse server."""
@@ -563,7 +566,7 @@ class Settings:
         return self.sender_access == "required" or self.keys_file is not None
 
 
-OPTIONS = {field.name: Option(field.name, **field.metadata) for field in fields(Settings)}
+OPTIONS = {each.name: Option(each.name, **each.metadata) for each in fields(Settings) if each.metadata}
 
 
 def options_in(group: str) -> list[str]:

@@ -25,6 +25,7 @@ from spanhouse_server.maintenance.backup import BackupFile, BackupRequest, write
 from spanhouse_server.maintenance.maintenance import Report
 from spanhouse_server.maintenance.verification import VerificationRequest, verify
 from spanhouse_server.promotion import follow_promotion
+from spanhouse_server.stored_retention import keep_longer_periods
 
 _TABLE = "SELECT 1 FROM system.tables WHERE database = currentDatabase() AND name = {name:String}"
 
@@ -65,7 +66,7 @@ def restore(settings: Settings, path: Path, report: Report, *, skips_damaged: bo
         try:
             with restoring(archive, data, store_config(settings), report, skips_damaged=skips_damaged) as store:
                 _record(store, "restore", str(path))
-                _warn_of_expiry(store, settings, report)
+                _warn_of_expiry(store, keep_longer_periods(store, settings), report)
                 for damage in store.damage.entries:
                     report(f"Warning: {damage}.")
                 if any(damage.endangers_access for damage in store.damage.entries):

@@ -1,0 +1,47 @@
+"""The periods of retention for options that are not set. A forgotten option must not delete data.
+
+A store has `retention_spans` of 30 days, and a start does not set that option. The store then keeps its 30 days instead
+of the default of 7. If the start sets `retention_minutes` to 14 days, spans stay for 14, because none may outlive that.
+"""
+
+from __future__ import annotations
+
+import logging
+from dataclasses import replace
+
+from spanhouse_runtime.units import format_duration_s
+from spanhouse_storage import Store
+from spanhouse_storage.retention import read_periods
+from spanhouse_storage.tables import Period
+
+from spanhouse_server.configuration.loading import RETENTION_ORDER
+from spanhouse_server.configuration.settings import Settings
+
+logger = logging.getLogger("spanhouse")
+
+# Each comes before those that must not be longer. The defaults of `points` and `days` are the longest possible.
+_PERIODS: tuple[Period, ...] = ("hours", "minutes", "important", "spans", "logs", "alerts", "audit")
+
+
+def keep_longer_periods(store: Store, settings: Settings) -> Settings:
+    """Return the settings with the store's longer periods in place of defaults. Blocks, and raises StoreError."""
+    stored = read_periods(store)
+    for period in _PERIODS:
+        option = f"retention_{period}"
+        limits = [getattr(settings, coarser) for finer, coarser in RETENTION_ORDER if finer == option]
+        seconds = min([stored.get(period, 0), *filter(None, limits)])
+        if option not in settings.chosen_options and seconds > getattr(settings, option):
+            settings = replace(settings, **{option: seconds})  # type: ignore[arg-type]  # each period is an int
+    return settings
+
+
+def report_kept_periods(configured: Settings, effective: Settings) -> None:
+    for option in (f"retention_{period}" for period in _PERIODS):
+        if (default := getattr(configured, option)) != (kept := getattr(effective, option)):
+            logger.warning(
+                "%s is not set, so the store keeps its period of %s instead of the default of %s; set the option to "
+                "change it",
+                option,
+                format_duration_s(kept),
+                format_duration_s(default),
+            )

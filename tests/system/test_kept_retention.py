@@ -1,0 +1,71 @@
+"""A start that does not set a period of retention, on a store that has a longer one."""
+
+import time
+from dataclasses import replace
+
+import pytest
+from spanhouse_server.component_config import retention
+from spanhouse_server.configuration.loading import load
+from spanhouse_server.stored_retention import keep_longer_periods
+from spanhouse_storage import Retention, apply_retention, migrate
+
+from tests.support.command import invoke_command, running_server
+from tests.support.polling import eventually
+from tests.support.spans import SECOND, SERVER, request, span
+
+pytestmark = pytest.mark.slow
+
+DAY = 86_400
+QUIET = ("--no-alerting", "--no-self-metrics", "--no-self-tracing")
+LONG = Retention(
+    spans=60 * DAY,
+    minutes=90 * DAY,
+    hours=700 * DAY,
+    important=70 * DAY,
+    logs=20 * DAY,
+    alerts=99 * DAY,
+    audit=999 * DAY,
+)
+
+
+def test_old_spans_stay_and_are_found_until_a_start_sets_a_shorter_period(tmp_path):
+    data, old = tmp_path / "data", span(kind=SERVER, start=time.time_ns() - 20 * DAY * SECOND)
+
+    def search(server):
+        return server.get_json("/api/v1/traces", from_="now-25d")["traces"]
+
+    with running_server("up", data, *QUIET, "--retention-spans=30d") as server:
+        server.export(request({"web": [old]}))
+        eventually(lambda: search(server))
+        assert server.stop() == 0
+    assert invoke_command("migrate", f"--data-dir={data}").returncode == 0
+
+    with running_server("up", data, *QUIET) as server:
+        assert server.warnings == [
+            "retention_spans is not set, so the store keeps its period of 30d instead of the default of 7d; set the "
+            "option to change it"
+        ]
+        assert len(search(server)) == 1
+        server.export(request({"web": [span(kind=SERVER, start=old.start_time_unix_nano)]}))
+        eventually(lambda: len(search(server)) == 2)
+        assert server.stop() == 0
+
+    with running_server("up", data, *QUIET, "--retention-spans=7d") as server:
+        assert (server.get_json("/api/v1/status")["store"]["spans"], server.warnings) == (0, [])
+
+
+def test_only_periods_that_are_not_set_follow_the_store(empty_store):
+    def choose(**flags):
+        return retention(keep_longer_periods(empty_store, load(flags, environment={}).settings))
+
+    assert choose() == Retention()
+    migrate(empty_store)
+    assert choose() == Retention()
+    apply_retention(empty_store, Retention(spans=DAY, shorter_points=DAY, days=400 * DAY))
+    assert choose() == Retention()
+
+    apply_retention(empty_store, LONG)
+    assert choose() == LONG
+    assert choose(retention_logs="7d") == replace(LONG, logs=7 * DAY)
+    assert choose(retention_spans="45d") == replace(LONG, spans=45 * DAY)
+    assert choose(retention_hours="40d") == replace(LONG, hours=40 * DAY, minutes=40 * DAY, spans=40 * DAY)
