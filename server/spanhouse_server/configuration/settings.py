@@ -354,7 +354,8 @@ class Settings:
         types.age(DAY_S, 366 * DAY_S),
         7 * DAY_S,
         "How long spans are stored. The service map includes late spans up to this age. The defaults of "
-        "`retention_important`, `retention_minutes` and `retention_hours` rise to this period.",
+        "`retention_important`, `retention_minutes` and `retention_hours` rise to this period. For each "
+        "`retention_...` option that is not set, a longer period of the store takes the place of the default.",
     )
     retention_important: int = RETENTION.option(
         types.age(DAY_S, 366 * DAY_S),
