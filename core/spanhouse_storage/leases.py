@@ -191,16 +191,17 @@ class Lease:
     async def _claim(self, claim: int, announced: int, note: str, *, is_released: bool) -> bool:
         number = self.latest.number + 1
         row = {"name": self.name, "epoch": number, "holder": self.holder, "claim": claim, "announced": announced}
-        await self._pool.execute(
-            _CLAIM,
-            {**row, "note": note, "is_released": is_released},
-            settings={"insert_deduplicate": 1, "insert_deduplication_token": f"{self.name}-{number}"},
-        )
-        for delay in _READ_DELAYS:
-            await anyio.sleep(delay)
-            epochs = await self.read(number - 1)
-            if epochs and (epochs[0].number == number or epochs[0].is_settled):
-                return epochs[0].claim == claim
+        for token in self._pool.layout.exclusive_tokens(f"{self.name}-{number}"):
+            await self._pool.execute(
+                _CLAIM,
+                {**row, "note": note, "is_released": is_released},
+                settings={"insert_deduplicate": 1, "insert_deduplication_token": token},
+            )
+            for delay in _READ_DELAYS:
+                await anyio.sleep(delay)
+                epochs = await self.read(number - 1)
+                if epochs and (epochs[0].number == number or epochs[0].is_settled):
+                    return epochs[0].claim == claim
         raise StoreUnavailable(f"epoch {number} of the lease {self.name!r} is not visible yet; a replica may lag")
 
     def _check_clock(self, offset: int) -> None:

@@ -79,10 +79,12 @@ class Documents:
         revision, writer = previous.revision + 1, secrets.token_hex(8)
         document = Document(previous.id, revision, writer, time.time_ns(), content)
         row = {"tenant": tenant, "kind": self._kind, **asdict(document)}
-        token = f"{tenant}/{self._kind}/{previous.id}/{revision}"
-        await insert_rows(self._pool, "documents", [row], {"revision": "UInt64", "updated": "UInt64"}, token=token)
-        latest = await self.latest(tenant, previous.id)
-        if latest.revision < revision:  # only a replica that is down has it, from this writer or another
+        for token in self._pool.layout.exclusive_tokens(f"{tenant}/{self._kind}/{previous.id}/{revision}"):
+            await insert_rows(self._pool, "documents", [row], {"revision": "UInt64", "updated": "UInt64"}, token=token)
+            latest = await self.latest(tenant, previous.id)
+            if latest.revision >= revision:
+                break
+        else:  # only a replica that is down has it, from this writer or another
             raise StoreUnavailable(f"revision {revision} of the {self._kind} is not visible yet; a replica may lag")
         if latest.writer != writer:
             raise self._conflict(latest, previous.revision)

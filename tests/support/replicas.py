@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Callable
 from typing import Any
 
 from spanhouse_storage import QueryLimits, QueryPool, Rows, Store, StoreUnavailable, known_migrations, migrate
+from spanhouse_storage.cluster.layout import Layout
 
 Statement = Callable[[], Awaitable[None]]
 
@@ -34,6 +35,7 @@ class Replica:
 
     def __init__(self, store: Store, pool: QueryPool) -> None:
         self.queries = store.queries
+        self.layout = Layout(store.layout.database, is_cluster=True)
         self.deletions = store.deletions
         self.expiry_hold = store.expiry_hold
         self.secret_keys = store.secret_keys

@@ -68,6 +68,14 @@ class Layout:
         """Settings with which a query ends when its connection is closed. `KILL QUERY` may reach another server."""
         return {"readonly": 2, "cancel_http_readonly_queries_on_client_close": 1} if self.is_cluster else {}
 
+    def exclusive_tokens(self, token: str) -> list[str]:
+        """Return the tokens for an insert that only one writer may win. Try the next if no writer's row is stored.
+
+        A single server that is killed can remember a token without its row, and then ignores that token for good. On a
+        cluster, a missing row may be on another replica.
+        """
+        return [token] if self.is_cluster else [token, f"{token}#2", f"{token}#3"]
+
     def local_table(self, table: str) -> str:
         """Return the name of a table for ALTER and DELETE, which Distributed tables do not pass on."""
         return f"{identifier(self.shard_database)}.{table}" if self.is_cluster and is_sharded(table) else table

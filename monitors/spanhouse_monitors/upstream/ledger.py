@@ -132,8 +132,11 @@ class Ledger:
             }
             for revision in revisions
         ]
-        await insert_rows(self._pool, "rollups_sent", rows, _TYPES, token=f"{self._tenant}/{batch}")
-        if (await self._rows(_WRITER, batch=batch))[0]["winner"] != writer:
+        for token in self._pool.layout.exclusive_tokens(f"{self._tenant}/{batch}"):
+            await insert_rows(self._pool, "rollups_sent", rows, _TYPES, token=token)
+            if winner := (await self._rows(_WRITER, batch=batch))[0]["winner"]:
+                break
+        if winner != writer:
             raise Overtaken
         head.batch = batch
 
