@@ -83,6 +83,7 @@ class DataDirectoryBusy(StoreError):
 
 _TIMEOUT = {159, 160}
 _TOO_LARGE = {158, 167, 168, 241, 307, 396}
+_RESULT_TOO_LARGE = 396
 _FORM_TOO_LARGE = re.compile("HTML Form Exception: (Too many form fields|Field value too long)")
 _CANCELLED = {394}
 _DENIED = {164, 497}  # read-only user, missing grant
@@ -117,6 +118,7 @@ _QUOTED_CODE = re.compile(r"\bCode: (\d+)")
 _MENTIONED_PART = re.compile(rf"(?:\bpart '?|/)({part_names.PATTERN})\b")
 _MENTIONED_TABLE = re.compile(r" in table \w+\.(\w+)")
 _UNKNOWN_PART = 232
+_NOTHING_TO_KILL = 785
 _S3_ERROR = 499
 _UNTRUSTED_CERTIFICATE = "CERTIFICATE_VERIFY_FAILED"  # from OpenSSL
 
@@ -187,6 +189,11 @@ def _proxy_status(error: ClickHouseError) -> int | None:
 
 def open_error(error: ClickHouseError, place: str) -> StoreError:
     """Convert an error of the ClickHouse driver while it connected to a server. place: address for the message."""
+    if code_of(error) == _RESULT_TOO_LARGE:
+        return StoreError(
+            f"cannot open the store at {place}: the profile of the ClickHouse user keeps max_result_rows or "
+            f"max_result_bytes too low: {error}"
+        )
     is_retryable = _is_unavailable(error) and _UNTRUSTED_CERTIFICATE not in str(error)
     error_type = StoreUnavailable if is_retryable else StoreError
     return error_type(f"cannot open the store at {place}: {_reason(error)}")
@@ -233,6 +240,10 @@ def is_incompatible_policy(error: StoreError) -> bool:
 
 def is_shard_down(error: BaseException) -> bool:
     return code_of(error) in _NO_REPLICA
+
+
+def is_nothing_to_kill(error: ClickHouseError) -> bool:
+    return code_of(error) == _NOTHING_TO_KILL
 
 
 def is_unknown_database(error: ClickHouseError) -> bool:

@@ -12,6 +12,7 @@ from urllib3 import BaseHTTPResponse, PoolManager
 from urllib3.exceptions import HTTPError
 
 from spanhouse_storage.cluster.watchdog import Watchdog
+from spanhouse_storage.engine import Settings
 from spanhouse_storage.errors import QueryCancelled, StoreUnavailable
 from spanhouse_storage.hangup import POOL_CLASSES, has_hung_up
 
@@ -20,6 +21,7 @@ _MAX_FIELD_LENGTH = 130_000  # ClickHouse accepts 128 KiB
 _ATTEMPTS = 6
 _PING_SECONDS = 0.1
 _BAD_GATEWAY = 502
+_PARAMETER_NAME = re.compile(r"[?&](\w+)=")
 _QUERY_ID = re.compile(r"(?<=[?&]query_id=)[^&]*")
 _QUERY = re.compile(rb"(\s|\(|--[^\n]*\n)*(SELECT|WITH)\b", re.IGNORECASE)
 # Replicated tables ignore a block or token that they already have.
@@ -27,7 +29,7 @@ _REPEATABLE_INSERT = re.compile(rb"\s*INSERT INTO ([^\n]* FORMAT Native\n|(?s:.*
 
 
 class Transport(PoolManager):
-    """Keeps URLs short, and lets a Hangup interrupt requests.
+    """Adds the settings of all clients, keeps URLs short, and lets a Hangup interrupt requests.
 
     watchdog: if set, a statement whose server hangs or dies is sent again if that is safe. A load balancer then chooses
     another server.
@@ -37,10 +39,16 @@ class Transport(PoolManager):
         super().__init__(**options)
         self.pool_classes_by_scheme = POOL_CLASSES
         self.watchdog: Watchdog | None = None
+        self._encoded_settings: dict[str, str] = {}
+
+    def use_settings(self, settings: Settings) -> None:
+        """Send settings with each statement that has no other value, also with those that the driver makes itself."""
+        self._encoded_settings = {name: urlencode({name: value}) for name, value in settings.items()}
 
     def request(self, method: str, url: str, **options: Any) -> BaseHTTPResponse:  # type: ignore[override]
         """Send a request of the driver. Also raises StoreError, after which the driver does not try again."""
         statement = options["fields"].get("query", "").encode() if "fields" in options else options.get("body")
+        url = self._add_settings(url)
         if len(url) > _MAX_URL_LENGTH and "body" in options and isinstance(statement, bytes):
             url, options = _move_values_to_form(url, options)
         for attempt in range(_ATTEMPTS):
@@ -52,6 +60,12 @@ class Transport(PoolManager):
                 break
             url = _QUERY_ID.sub(str(uuid.uuid4()), url)  # a server that still runs the statement would refuse its id
         raise StoreUnavailable("a ClickHouse server of the cluster does not respond")
+
+    def _add_settings(self, url: str) -> str:
+        names = set(_PARAMETER_NAME.findall(url))
+        if not names:  # a ping
+            return url
+        return "&".join([url, *(pair for name, pair in self._encoded_settings.items() if name not in names)])
 
     def _skip_server(self, url: str) -> None:
         """Advance a balancer that takes turns. Otherwise lookups and repetitions can alternate between two servers."""
