@@ -47,6 +47,10 @@ class AlertsParameters(EnvironmentListParameters):
             raise PydanticCustomError("at", "at cannot be combined with from", {"parameter": "at"})
         return self
 
+    @property
+    def earliest(self) -> int | None:
+        return self.from_ if self.at is None else self.at
+
 
 async def list_alerts(alerting: Alerting, context: RequestContext, parameters: AlertsParameters) -> AlertsAnswer:
     tenant, now, matchers = context.reader.tenant, alerting.clock(), parse_matchers(parameters.filter)

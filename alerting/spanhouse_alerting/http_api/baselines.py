@@ -9,7 +9,7 @@ from pydantic import Field
 from spanhouse_query.interface.endpoints import Limit, RangeParameters, list_meta
 from spanhouse_query.interface.metric_sources import named_parts, read_catalogue
 from spanhouse_query.interface.promql import selectors_in
-from spanhouse_query.interface.series import METRIC_NAME, Matcher, Steps
+from spanhouse_query.interface.series import METRIC_NAME, Matcher, Steps, collect_annotations
 from spanhouse_query.interface.tenant_data import RequestContext, TenantQueries
 from spanhouse_runtime.units import MILLISECOND_NS
 
@@ -43,7 +43,10 @@ async def list_baselines(
     # Ranges exist only for the steps of the analysis.
     step = STEP * max(1, math.ceil((end - start) / STEP / _MAX_STEPS))
     steps, queries = Steps(start - start % step, end, step), alerting.queries(tenant)
-    answers = [await _answer(queries, baseline, steps, now, parameters.limit) for baseline in baselines]
+    with collect_annotations() as annotations:
+        answers = [await _answer(queries, baseline, steps, now, parameters.limit) for baseline in baselines]
+    for warning in annotations.warnings:
+        context.reader.warn(warning)
     return BaselinesAnswer(times=steps.instants.tolist(), baselines=answers)
 
 

@@ -34,7 +34,7 @@ _write = partial(
 _read = partial(_write, permission=Action.READ, is_query=False)
 _probe = partial(_read, permission=Audience.PUBLIC, media_types={"text/plain": {"type": "string"}})
 _prometheus = partial(prometheus_endpoint, is_query=False)
-_read_state = partial(Endpoint, permission=Action.READ, signals=())
+_read_state = partial(Endpoint, permission=Action.READ, signals=(), expires="alerts")
 ENDPOINTS = [
     _read_state("GET /incidents", incidents.list_incidents, "Incidents with their causes"),
     _read_state("GET /incidents/{id}", incidents.get_incident, "An incident with its alerts and history"),
@@ -76,7 +76,7 @@ ENDPOINTS = [
     ),
     Endpoint("GET /baselines", baselines.list_baselines, "Values of baselines with their expected ranges", Action.READ),
     Endpoint("GET /insights/capacity", analyses.forecast_capacities, "Forecast all capacities now", Action.READ),
-    Endpoint("GET /insights", analyses.list_insights, "Results of analyses", Action.READ),
+    Endpoint("GET /insights", analyses.list_insights, "Results of analyses", Action.READ, expires="alerts"),
     # Alertmanager's API
     _read("GET /api/v2/alerts", firing_alerts.list_firing_alerts, "Firing alerts"),
     _write("POST /api/v2/alerts", firing_alerts.post_alerts, "Receive alerts", Action.POST_ALERTS),

@@ -37,6 +37,10 @@ class ListParameters(Parameters):
             raise PydanticCustomError("range", "to needs an earlier from", {"parameter": "from"})
         return self
 
+    @property
+    def earliest(self) -> int | None:
+        return self.from_
+
     def overlaps(self, start: int, end: int | None) -> bool:
         """Return whether a period in milliseconds overlaps the time range. Without a range, all periods do."""
         begins_in_time = self.to is None or start * MILLISECOND_NS < self.to

@@ -102,6 +102,7 @@ class ChecksApi:
         minutes = recorded.get(name, np.zeros((len(RECORDED_STATES), len(times))))
         shares = {state: _divide(row, minutes.sum(axis=0)) for state, row in zip(RECORDED_STATES, minutes, strict=True)}
         start, end = parameters.range.start // MILLISECOND_NS, (parameters.range.end - 1) // MILLISECOND_NS
+        reader.note_expiry("points", parameters.range.start)
         failures = await read_failures(reader, check, start, end, parameters.limit)
         newest_first = sorted(failures, key=lambda run: (-run.at, run))
         return CheckDetails(

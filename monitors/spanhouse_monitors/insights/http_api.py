@@ -19,6 +19,7 @@ class InsightsParameters(Parameters):
 async def show_insights(context: RequestContext, parameters: InsightsParameters) -> InsightsOverview:
     reader = context.reader
     end = min(parameters.at, reader.now) // MILLISECOND_NS
+    reader.note_expiry("hours", (end - 7 * DAY_MS) * MILLISECOND_NS)
     # The last batch must end before `query_timeout`.
     return await find_insights(reader, end - 7 * DAY_MS, end, seconds=reader.pool.limits.seconds / 3)
 

@@ -38,6 +38,6 @@ ENDPOINTS = [
     _admin("GET /tokens", list_tokens, "API tokens with their roles"),
     _admin("POST /tokens", add_token, "Create an API token"),
     _admin("DELETE /tokens/{name}", revoke_token, "Revoke an API token", success_status=204),
-    _admin("GET /audit", list_records, "Records of the audit log"),
+    _admin("GET /audit", list_records, "Records of the audit log", expires="audit"),
     _admin("GET /audit/verify", verify_log, "Find edited, missing and moved records of the audit log"),
 ]

@@ -111,6 +111,7 @@ async def _read(analysis: Analysis, window: int, steps: Steps) -> Matrix:
     window = interval * _SAMPLES_PER_WINDOW
     ends = steps.last + (steps.instants - steps.last) // interval * interval
     start = max(0, int(ends[0]) - window)
+    analysis.reader.note_expiry(analysis.parameters.signal, start * MILLISECOND_NS)
     analysis = await analysis.with_units(TimeRange(start * MILLISECOND_NS, steps.last * MILLISECOND_NS))
     values: _Values = {}
     for phase in np.unique(ends % window):

@@ -20,7 +20,6 @@ from spanhouse_query.filters import LOG
 from spanhouse_query.filters.span_filter import build_span_filter
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Parameters
-from spanhouse_query.logs.selection import logs_retention_start
 from spanhouse_query.store_access.reader import Meta
 from spanhouse_query.store_access.tiers import spans_retention_start
 from spanhouse_query.store_access.time_range import TimeRange
@@ -111,7 +110,7 @@ async def first_errors(context: RequestContext, parameters: FirstErrorsParameter
     return FirstErrorsAnswer(
         groups=[FirstError(id=group, first_seen=str(first[group])) for group in latest],
         meta=await context.reader.meta(
-            truncated=is_truncated or len(first) > len(latest), kept_from=context.spans_missing_before(0)
+            truncated=is_truncated or len(first) > len(latest), kept_from=context.reader.spans_start or None
         ),
     )
 
@@ -160,7 +159,7 @@ async def _list_hours(context: RequestContext) -> list[_Hour]:
     since = spans_retention_start(context.settings.retention, reader.now) // DAY_NS * DAY_NS
     sizes = Counter({row["start"]: row["spans"] for row in await reader.rows(HOURS_SQL, since=since // SECOND_NS)})
     if await reader.freshness(LOG.resources):
-        since = logs_retention_start(context) // DAY_NS * DAY_NS
+        since = context.reader.kept_from("logs") // DAY_NS * DAY_NS
         rows = await reader.rows(_LOG_HOURS_SQL, since=since // SECOND_NS)
         sizes.update({row["start"]: row["records"] for row in rows})
     return [_Hour(start, size) for start, size in sizes.items()]

@@ -119,8 +119,7 @@ class EndpointAdapter:
 
         async def handle(context: RequestContext, parameters: Parameters) -> BaseModel | Response:
             answer = await endpoint.bound_handler(context, parameters)
-            if calls := context.reader.inexact_calls:
-                warnings.append(calls.message)
+            warnings.extend(context.reader.all_warnings)
             return answer
 
         takes_tenant = TENANT_PARAMETER in endpoint.parameters.model_fields

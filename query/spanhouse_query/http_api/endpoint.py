@@ -6,7 +6,6 @@ import inspect
 import re
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import KW_ONLY, dataclass, field, replace
-from functools import partial
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, cast, get_args, get_origin
 
@@ -25,11 +24,12 @@ from spanhouse_query.http_api.admission import (
 from spanhouse_query.http_api.parameters import Parameters
 from spanhouse_query.http_api.problems import (
     BODY,
+    Problem,
     validation_problem,
 )
+from spanhouse_query.store_access.expiry import DataKind
 from spanhouse_query.store_access.query_cache import TenantCache
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.store_access.tiers import spans_retention_start
 
 if TYPE_CHECKING:
     from spanhouse_query.http_api.adapter import EndpointAdapter
@@ -92,9 +92,8 @@ class RequestContext:
         return self.admission is None or self.is_refresh
 
     def spans_missing_before(self, start: int) -> int | None:
-        """Return the time before which spans may be deleted, or None if `start` is later and no span is missing."""
-        retained_from = max(spans_retention_start(self.settings.retention, self.reader.now), self.reader.size_cutoff)
-        return retained_from if start < retained_from else None
+        """Return the time before which spans may be deleted, and warn of it, or None if `start` is later."""
+        return self.reader.note_expiry("spans", start)
 
     def _require_admission(self) -> Admission:
         if self.admission is None:
@@ -122,6 +121,8 @@ class Endpoint:
     error_model: model of errors, if they are not problem details.
     is_query: whether requests query the store for users. Such requests are traced and counted.
     signals: those that it reads. The collector of the same process stores their recent data first.
+    expires: the data whose retention limits the answer. If the request begins earlier, the response says so. None
+        leaves this to the handler.
     replaces: whether it may replace a registered endpoint with the same method and path.
     methods: deprecated. They apply if `method_and_path` is a complete path without methods.
     """
@@ -142,6 +143,7 @@ class Endpoint:
     error_model: type[BaseModel] | None = None
     is_query: bool = True
     signals: tuple[str, ...] = ("traces", "metrics", "logs")
+    expires: DataKind | None = "days"
     replaces: bool = False
     dependencies: tuple[object, ...] = ()
     methods: tuple[str, ...] = ("GET",)
@@ -169,9 +171,16 @@ class Endpoint:
         """The name of the operation, which is its `operationId` in OpenAPI."""
         return self.handler.__name__
 
-    @property
-    def bound_handler(self) -> Callable[[RequestContext, Any], Awaitable[BaseModel | Response]]:
-        return partial(self.handler, *self.dependencies)
+    async def bound_handler(self, context: RequestContext, parameters: Any) -> BaseModel | Response:
+        """Run the handler with its dependencies."""
+        if self.expires and parameters.earliest is not None:
+            context.reader.note_expiry(self.expires, parameters.earliest)
+        try:
+            return await self.handler(*self.dependencies, context, parameters)
+        except Problem as problem:
+            if problem.status == 404 and context.reader.warnings:
+                problem.detail = f"{problem.detail}. {' '.join(context.reader.warnings)}"
+            raise
 
     @property
     def route(self) -> str:

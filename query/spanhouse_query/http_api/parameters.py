@@ -98,6 +98,11 @@ class Parameters(BaseModel):
         return self._warnings
 
     @property
+    def earliest(self) -> int | None:
+        """The start of the time that the request asks about, if it names one."""
+        return None
+
+    @property
     def more_signals(self) -> tuple[str, ...]:
         """The signals that these values make the endpoint read, in addition to its own."""
         return ()
@@ -152,6 +157,10 @@ class RangeParameters(Parameters):
     @property
     def range(self) -> TimeRange:
         return TimeRange(self.from_, min(self.to, MAX_STORED_TIME))
+
+    @property
+    def earliest(self) -> int:
+        return self.range.start
 
     @property
     def compares(self) -> bool:

@@ -16,7 +16,6 @@ from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.store_access.compute_budget import limit_computation
 from spanhouse_query.store_access.query_cache import QueryCache
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.store_access.tiers import metrics_retention_start, spans_retention_start
 
 # As a parent, it keeps the queries of rules out of Spanhouse's own traces, in which they would bury those of users.
 _UNSAMPLED = trace.NonRecordingSpan(trace.SpanContext(trace_id=1, span_id=1, is_remote=False))
@@ -43,15 +42,7 @@ class TenantQueries:
         self, now_ns: int, admission: Admission | None, seconds: float | None = None
     ) -> Iterator[RequestContext]:
         """Create the context of a handler, and limit its computation. seconds: replaces `query_timeout`."""
-        reader = Reader(
-            self.store,
-            self.tenant,
-            now_ns,
-            points_start=metrics_retention_start(self.config.retention.points, now_ns),
-            minutes_start=metrics_retention_start(self.config.retention.minutes, now_ns),
-            spans_start=spans_retention_start(self.config.retention, now_ns),
-            pool=self.pool,
-            cache=self.cache,
-        )
+        retention = self.config.retention
+        reader = Reader(self.store, self.tenant, now_ns, retention=retention, pool=self.pool, cache=self.cache)
         with limit_computation(self.tenant, seconds or self.store.queries.limits.seconds):
             yield RequestContext(reader, self.config, admission)

@@ -11,7 +11,13 @@ from spanhouse_query.important_traces.pins import pin_trace, trace_retention, un
 _change = partial(Endpoint, permission=Action.PIN_TRACES, is_query=False)
 
 ENDPOINTS = [
-    Endpoint("GET /important-traces", important_traces, "Traces that are kept longer than others", Action.READ),
+    Endpoint(
+        "GET /important-traces",
+        important_traces,
+        "Traces that are kept longer than others",
+        Action.READ,
+        expires="important",
+    ),
     Endpoint("GET /traces/{trace_id}/retention", trace_retention, "Until when a trace is kept, and why", Action.READ),
     _change("PUT /traces/{trace_id}/pin", pin_trace, "Pin a trace, to keep it with its logs for retention_important"),
     _change("DELETE /traces/{trace_id}/pin", unpin_trace, "Remove the pin of a trace"),

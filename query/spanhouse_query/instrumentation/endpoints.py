@@ -73,5 +73,11 @@ async def list_findings(context: RequestContext, parameters: InstrumentationPara
 
 
 ENDPOINTS = [
-    Endpoint("GET /instrumentation", list_findings, "Faults in instrumentation, timeouts and retries", Action.READ)
+    Endpoint(
+        "GET /instrumentation",
+        list_findings,
+        "Faults in instrumentation, timeouts and retries",
+        Action.READ,
+        expires="spans",
+    )
 ]

@@ -93,6 +93,7 @@ async def log_counts(context: RequestContext, parameters: CountsParameters) -> C
         meta=await log_meta(
             context,
             time_range,
+            "log counts" if reads_minutes else "logs",
             truncated=len(series) > parameters.limit,
             effective=time_range,
             tiers=["minute" if reads_minutes else "raw"],

@@ -11,7 +11,7 @@ from spanhouse_query.logs.search import log_context, search_logs
 from spanhouse_query.logs.tail import tail_logs
 from spanhouse_query.logs.trace_logs import trace_logs
 
-_read = partial(Endpoint, permission=Action.READ, signals=("logs",))
+_read = partial(Endpoint, permission=Action.READ, signals=("logs",), expires=None)
 _read_records = partial(_read, narrowing_hint="request fewer records, or add conditions")
 _with_spans = partial(_read, signals=("logs", "traces"))
 

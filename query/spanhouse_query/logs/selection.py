@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import Any
 
 from pydantic import Field
-from spanhouse_runtime.units import SECOND_NS
 
 from spanhouse_query.filters import LOG
 from spanhouse_query.filters.compile import Condition
@@ -15,6 +14,7 @@ from spanhouse_query.filters.search import Search
 from spanhouse_query.filters.trace_grammar import read_traces
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import EnvironmentParameter, Parameters, RangeParameters
+from spanhouse_query.store_access.expiry import DataKind
 from spanhouse_query.store_access.reader import Meta, Reader
 from spanhouse_query.store_access.time_range import TimeRange
 from spanhouse_query.traces.empty_results import explain_result
@@ -61,13 +61,10 @@ async def explain_selection(reader: Reader, parameters: SelectionParameters, *, 
         await explain_result(reader, read_traces(parameters.traces), parameters.range, "traces", is_empty=is_empty)
 
 
-def logs_retention_start(context: RequestContext) -> int:
-    """Return the time before which records may be deleted, in nanoseconds since 1970."""
-    return max(0, context.reader.now - context.settings.retention.logs * SECOND_NS)
-
-
-async def log_meta(context: RequestContext, time_range: TimeRange | None = None, **others: Any) -> Meta:
+async def log_meta(
+    context: RequestContext, time_range: TimeRange | None = None, kind: DataKind = "logs", **others: Any
+) -> Meta:
     """Return the metadata of a response with the freshness and the retention of logs. See `Reader.meta`."""
-    retained_from = max(logs_retention_start(context), context.reader.size_cutoff)
-    kept_from = retained_from if time_range and time_range.start < retained_from else None
-    return await context.reader.meta(resources=LOG.resources, kept_from=kept_from, **others)
+    if time_range:
+        context.reader.note_expiry(kind, time_range.start)
+    return await context.reader.meta(resources=LOG.resources, **others)

@@ -17,7 +17,7 @@ from spanhouse_query.http_api.parameters import Parameters, TraceIdPrefix
 from spanhouse_query.http_api.problems import Problem, not_found
 from spanhouse_query.logs.records import LogRecord, RecordLimit, StoredLog, describe_records
 from spanhouse_query.logs.search import PageAnswer, continuation, read_page_cursor
-from spanhouse_query.logs.selection import FILTER_DESCRIPTION, log_meta, logs_retention_start
+from spanhouse_query.logs.selection import FILTER_DESCRIPTION, log_meta
 from spanhouse_query.logs.windows import find_records
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import TimeRange
@@ -108,14 +108,14 @@ async def _complete_id(reader: Reader, prefix: str) -> str:
 async def _find_range(context: RequestContext, trace_id: str) -> tuple[TimeRange, bool]:
     """Return the time range of a trace's records, and whether they must also be read from its copy."""
     rows = await context.reader.few_rows(_TIMES_SQL, {"trace_ids": bind_trace_ids([trace_id])})
-    retained_from = max(logs_retention_start(context), context.reader.spans_start)
+    retained_from = max(context.reader.kept_from("logs"), context.reader.spans_start)
     copy = None
     if not any(is_unexpired(row["start"], retained_from) for row in rows if not row["lacks_root"]):
         copy = (await read_copies(context.reader, [trace_id])).get(trace_id)
         rows += [copy._asdict()] if copy else []
     latest = context.reader.now + 2 * HOUR_NS  # records from further in the future are stored at their arrival
     if not rows:
-        return TimeRange(logs_retention_start(context), latest), False
+        return TimeRange(context.reader.kept_from("logs"), latest), False
     start, end = min(row["start"] for row in rows), max(row["end"] for row in rows)
     end = min(end, max(start, latest))
     return TimeRange(max(0, start - TRACE_MARGIN), end + TRACE_MARGIN), copy is not None

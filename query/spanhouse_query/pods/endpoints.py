@@ -36,6 +36,8 @@ async def list_pods(context: RequestContext, parameters: PodsParameters) -> Pods
     reader, limit = context.reader, parameters.limit
     # Rollups would not tell whether the last point of a series is current.
     time_range = TimeRange(max(parameters.range.start, parameters.range.end - DAY_NS), parameters.range.end)
+    reader.note_expiry("points", time_range.start)
+    reader.note_expiry("logs", time_range.start)
     pods = await read_pods(reader, time_range, parameters.service, parameters.environment)
     events = await read_warnings(reader, time_range, parameters.service, parameters.environment, pods, limit + 1)
     return PodsAnswer(

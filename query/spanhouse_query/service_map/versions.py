@@ -87,7 +87,7 @@ async def read_versions(
     if not services:
         return {}
     is_short = max(window.end - window.start for window in (before, after)) <= MAX_SPAN_RANGE
-    has_spans = context.spans_missing_before(before.start) is None
+    has_spans = before.start >= context.reader.spans_start
     rows = await context.reader.rows(
         SENT_SQL if is_short and has_spans else ARRIVED_SQL,
         {"before_from": before.start, "before_to": before.end, "after_from": after.start, "after_to": after.end},

@@ -6,21 +6,22 @@ import time
 from collections.abc import Awaitable, Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Any, Literal, TypeVar
+from typing import Any, Literal, TypeVar, get_args
 
 from opentelemetry import trace
 from pydantic import BaseModel, Field
 from spanhouse_calls.qualified_names import is_qualified
-from spanhouse_runtime.units import SECOND_NS
-from spanhouse_storage import QueryPool, Store
+from spanhouse_runtime.units import MILLISECOND_NS, SECOND_NS
+from spanhouse_storage import QueryPool, Retention, Store
 from spanhouse_storage.cluster.layout import MAX_REPLICA_DELAY
 from spanhouse_storage.engine import Settings
 
 from spanhouse_query.store_access.damage import DamagedData, summarize_damage
+from spanhouse_query.store_access.expiry import DataKind, describe_expiry, expiry_by_age
 from spanhouse_query.store_access.free_memory import require_memory
 from spanhouse_query.store_access.inexact_calls import InexactCalls
 from spanhouse_query.store_access.query_cache import QueryCache, TenantCache
-from spanhouse_query.store_access.tiers import TierName
+from spanhouse_query.store_access.tiers import TierName, metrics_retention_start
 from spanhouse_query.store_access.time_range import MAX_STORED_TIME, TimeRange
 from spanhouse_query.tracer import tracer
 
@@ -142,8 +143,12 @@ class Meta(BaseModel, coerce_numbers_to_str=True):
     )
     kept_from: str | None = Field(
         None,
-        description="Set if the range begins before the retention of spans or logs: earlier ones are deleted. "
-        "Nanoseconds since 1970.",
+        description="Set if the range begins before the retention of the data that answers it, such as spans or logs: "
+        "earlier data is deleted. Nanoseconds since 1970.",
+    )
+    warnings: list[str] | None = Field(
+        None,
+        description="Set if data has expired, or only coarser rollups remain: what this means, for people.",
     )
     hints: list[FilterHint] | None = Field(
         None, description="Set if a filter has two readings, or finds nothing and names an attribute that no data has."
@@ -192,8 +197,9 @@ class Reader:
     ClickHouse hides the rows of other tenants from them. This is a second defence: each query has its own condition.
 
     now: time of the request, in nanoseconds since 1970.
+    retention: how long data is stored. Without it, nothing expires by its age.
     points_start: time before which metric points may be deleted, in milliseconds since 1970.
-    minutes_start: the same for their rollups by one and five minutes, if these stay longer.
+    minutes_start, hours_start: the same for their rollups by one and five minutes, and by hour.
     spans_start: time before which spans may be deleted, in nanoseconds since 1970.
     pool: the database clients to use instead of `store.queries`. cache: the results of earlier requests.
     time_range: of the request, for `find_damage`.
@@ -206,9 +212,7 @@ class Reader:
         tenant: str,
         now: int,
         *,
-        points_start: int = 0,
-        minutes_start: int | None = None,
-        spans_start: int = 0,
+        retention: Retention | None = None,
         pool: QueryPool | None = None,
         cache: QueryCache | None = None,
     ) -> None:
@@ -220,9 +224,13 @@ class Reader:
         self.id = object()  # as the version of a cache entry that lasts for one request
         self.tenant = tenant
         self.now = now
-        self.points_start = max(points_start, store.points_deleted_before(now // SECOND_NS) * 1000)
-        self.minutes_start = points_start if minutes_start is None else minutes_start
-        self.spans_start = max(spans_start, self.size_cutoff)
+        self._retention = retention
+        self.points_start = self.kept_from("points") // MILLISECOND_NS
+        self.minutes_start = metrics_retention_start(retention.minutes, now) if retention else 0
+        self.hours_start = metrics_retention_start(retention.hours, now) if retention else 0
+        self.spans_start = self.kept_from("spans")
+        self.warnings: list[str] = []
+        self._expired_before: int | None = None
         self.time_range = TimeRange(0, MAX_STORED_TIME)
         self.rows_read = 0
         self.tiers_read: list[TierName] = []
@@ -249,6 +257,11 @@ class Reader:
     def size_cutoff(self) -> int:
         """The time before which `max_data_size` has deleted spans and logs, in nanoseconds since 1970, or 0."""
         return self.store.size_cutoff * 10**9
+
+    @property
+    def all_warnings(self) -> list[str]:
+        """The warnings for responses without `Meta`, which has its own fields for inexact calls."""
+        return [*self.warnings, *([self.inexact_calls.message] if self.inexact_calls else [])]
 
     @property
     def elapsed(self) -> float:
@@ -298,7 +311,26 @@ class Reader:
     def record_tier(self, name: TierName) -> None:
         """Remember that a rollup was read, for the metadata of the response."""
         if name not in self.tiers_read:
-            self.tiers_read.append(name)
+            self.tiers_read = sorted([*self.tiers_read, name], key=get_args(TierName).index)
+
+    def kept_from(self, kind: DataKind) -> int:
+        """Return the time before which some data may be deleted, by its age or for space, in nanoseconds since 1970."""
+        by_age = expiry_by_age(kind, self._retention, self.now) if self._retention else 0
+        return max(by_age, self._deleted_by_size(kind))
+
+    def note_expiry(self, kind: DataKind, start: int) -> int | None:
+        """Let the response say so if some data after `start` may be deleted, and then return `kept_from`."""
+        kept_from = self.kept_from(kind)
+        if not kept_from or start >= kept_from:
+            return None
+        self._expired_before = max(kept_from, self._expired_before or 0)
+        self.warn(describe_expiry(kind, kept_from, is_by_size=kept_from == self._deleted_by_size(kind)))
+        return kept_from
+
+    def warn(self, text: str) -> None:
+        """Remember a sentence for the warnings of the response. Each API has its own place for them."""
+        if text not in self.warnings:
+            self.warnings.append(text)
 
     def record_estimate_error(self, error: float) -> None:
         """Remember the relative error of estimated values, for the metadata of the response."""
@@ -355,6 +387,7 @@ class Reader:
             others["estimated"] = format_range(calls.minutes).model_dump(by_alias=True) | {"share": calls.share}
         elif calls:
             ranges["left_out"], truncated = calls.minutes, True
+        others["kept_from"] = others.get("kept_from") or self._expired_before
         return Meta(
             rows_read=self.rows_read,
             elapsed_ms=round(self.elapsed * 1000, 3),
@@ -365,9 +398,15 @@ class Reader:
             error=self.estimate_error,
             hints=list(self._hints) or None,
             refused=self.refusal,
+            warnings=list(self.warnings) or None,
             damage=self.find_damage(*ranges.values()),
             **others | {name: format_range(value) for name, value in ranges.items()},
         )
+
+    def _deleted_by_size(self, kind: DataKind) -> int:
+        if kind == "points":
+            return self.store.points_deleted_before(self.now // SECOND_NS) * SECOND_NS
+        return self.size_cutoff if kind in ("spans", "logs") else 0
 
     async def _read_cached(self, key: Hashable, load: Callable[[], Awaitable[T]], tables: Sequence[str]) -> T:
         if self.store.write_count(*tables) is None:

@@ -90,6 +90,11 @@ def parse_instant(text: str, now: int) -> int:
     return instant
 
 
+def format_instant(instant: int) -> str:
+    """Format nanoseconds since 1970 for people, such as 2026-01-31 12:00 UTC."""
+    return f"{datetime.fromtimestamp(instant // SECOND_NS, UTC):%Y-%m-%d %H:%M} UTC"
+
+
 def _parse_unix_time(text: str) -> int:
     """Convert a Unix time to nanoseconds. The magnitude tells the unit: seconds have up to 11 digits until 5138."""
     number = Decimal(text)

@@ -138,6 +138,7 @@ async def attribute_values(context: RequestContext, parameters: ValuesParameters
 
 
 async def _select(context: RequestContext, parameters: AttributesParameters) -> SpanFilter | Condition:
+    context.reader.note_expiry(parameters.signal, parameters.range.start)
     build = build_log_filter if parameters.signal == "logs" else build_span_filter
     return await build(context.reader, parameters.range, service=parameters.service, environment=parameters.environment)
 

@@ -15,8 +15,8 @@ from spanhouse_query.traces.linking_spans import linking_spans
 from spanhouse_query.traces.search import search
 from spanhouse_query.traces.trace import MEDIA_TYPES, RESPONSE_HEADERS, trace
 
-_read = partial(Endpoint, permission=Action.READ, signals=("traces",))
-_suggest = partial(_read, signals=("traces", "logs"))
+_read = partial(Endpoint, permission=Action.READ, signals=("traces",), expires="spans")
+_suggest = partial(_read, signals=("traces", "logs"), expires=None)
 
 ENDPOINTS = [
     _read("GET /traces", search, "Search traces"),

@@ -48,6 +48,7 @@ def _first_day(context: RequestContext) -> int:
 
 async def service_dependencies(context: RequestContext, time_range: TimeRange) -> list[JaegerDependency]:
     """Return the calls between services for Jaeger's API. Calls from a service to itself are left out."""
+    context.reader.note_expiry("days", time_range.start)
     answer = await read_service_map(
         context,
         ServiceMapParameters.model_construct(from_=time_range.start, to=time_range.end, checks="true", sidecars="true"),

@@ -141,8 +141,8 @@ class QueryService:
         async def start(query: RequestContext, arguments: object) -> tuple[bytes | None, AsyncIterator[bytes]]:
             messages = method(query, arguments)
             first = await anext(messages, None)
-            if calls := query.reader.inexact_calls:
-                context.set_trailing_metadata([("warning", calls.message)])
+            if warnings := query.reader.all_warnings:
+                context.set_trailing_metadata([("warning", warning) for warning in warnings])
             return first, messages
 
         call = Call(_origin(self._operations.access.config, context), "POST", f"/{SERVICE}/{name}")

@@ -52,6 +52,7 @@ async def _build_filter(context: RequestContext, query: FindTracesParameters) ->
     if query.start >= query.end:
         raise invalid_parameter("start", "the start of the time range must be earlier than its end")
     time_range = TimeRange(query.start, min(query.end, MAX_STORED_TIME))
+    context.reader.note_expiry("spans", time_range.start)
     conditions = [_tag_condition(key, value) for key, value in query.attributes.items()]
     if query.min_duration:
         conditions.append(Compare(Field("duration"), ">=", query.min_duration))

@@ -80,6 +80,8 @@ async def jaeger_traces(context: RequestContext, parameters: TracesParameters) -
 
 async def _traces(context: RequestContext, traces: Sequence[TraceExtent], missing_ids: Sequence[str] = ()) -> Response:
     errors = [{"msg": "trace not found", "traceID": trace_id} for trace_id in missing_ids]
+    if not traces:  # some clients discard the data of an answer with errors
+        errors += [{"msg": warning} for warning in context.reader.warnings]
     return await stream_response(_envelope(context, traces, orjson.dumps(errors or None)))
 
 

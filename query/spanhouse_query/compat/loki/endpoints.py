@@ -41,6 +41,7 @@ _endpoint = partial(
     prefix="/loki/api/v1",
     adapter=LokiAdapter,
     signals=("logs",),
+    expires="logs",
     error_model=TempoRefusal,
     error_statuses=(),
     narrowing_hint="ask for a shorter time or add conditions",
@@ -52,7 +53,7 @@ ENDPOINTS = [
     _endpoint("GET,POST /label", loki_label, "Loki: names of labels, at their older path"),
     _endpoint("GET,POST /label/{name}/values", loki_label_values, "Loki: values of a label"),
     _endpoint("GET,POST /series", loki_series, "Loki: labels of streams"),
-    _endpoint("GET,POST /index/volume", loki_volume, "Loki: bytes of records by label"),
+    _endpoint("GET,POST /index/volume", loki_volume, "Loki: bytes of records by label", expires=None),
     _endpoint(
         "GET,POST /detected_labels", loki_detected_labels, "Loki: labels of streams with their numbers of values"
     ),

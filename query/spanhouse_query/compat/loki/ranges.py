@@ -130,6 +130,7 @@ async def read_log_range(
 async def _read(context: RequestContext, log_range: LogRange, steps: Steps) -> Matrix:
     reader, call = context.reader, log_range.call
     start, end = (max(0, time * MILLISECOND_NS + 1) for time in (steps.start - call.window, steps.last))
+    reader.note_expiry("logs", start)
     reader.time_range = TimeRange(min(start, reader.time_range.start), max(end, reader.time_range.end))
     within = await records_within(reader, call.logs, TimeRange(start, end))
     pipeline, outputs = await Pipeline.prepare(reader, call.logs, within, partial(_outputs, log_range))

@@ -43,6 +43,7 @@ async def loki_volume(context: RequestContext, parameters: LokiVolumeParameters)
     table, size = "logs", _RECORD_BYTES
     if {*names, *selected} == {SERVICE} and not query.stages:
         table, size, texts = LOG_MINUTES, "bytes", "service"
+    reader.note_expiry("logs" if table == "logs" else "log counts", parameters.range.start)
     # As in Loki, a record counts only if it has all target labels.
     has_targets = "NOT has(texts, '')" if targets else "true"
     sql = f"""

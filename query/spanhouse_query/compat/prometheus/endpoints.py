@@ -69,8 +69,7 @@ def _endpoint(method_and_path: str, handler: Callable[..., Awaitable[Any]], summ
             response = {"status": "success", "data": await handler(context, parameters)}
         if damage := context.reader.find_damage():
             annotations.warnings[damage.message] = None
-        if calls := context.reader.inexact_calls:
-            annotations.warnings[calls.message] = None
+        annotations.warnings.update(dict.fromkeys(context.reader.all_warnings))
         if tiers := context.reader.tiers_read:
             annotations.infos[f"read from tiers instead of points: {', '.join(tiers)}"] = None
         if error := context.reader.estimate_error:

@@ -157,7 +157,7 @@ class MetricsAnswer(BaseModel):
     """Members that all answers with metrics have beside their series."""
 
     metrics: Inspected
-    status: str | None = Field(None, description="PARTIAL if there are more series than the answer has.")
+    status: str | None = Field(None, description="PARTIAL if series are left out, or spans have expired.")
     message: str | None = Field(None, description="Explanation of a partial answer.")
 
 

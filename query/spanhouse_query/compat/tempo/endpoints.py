@@ -24,6 +24,7 @@ _endpoint = partial(
     prefix="/tempo/api",
     adapter=TempoAdapter,
     signals=("traces",),
+    expires="spans",
     error_model=TempoRefusal,
     narrowing_hint="ask for a shorter time or add conditions",
 )

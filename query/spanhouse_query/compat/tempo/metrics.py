@@ -94,9 +94,11 @@ async def _series(
 
 def _answer(context: RequestContext, series: Sequence[dict[str, Any]], is_partial: bool) -> Response:
     body: dict[str, Any] = {"series": series, "metrics": {"inspectedSpans": str(context.reader.rows_read)}}
+    reasons = list(context.reader.warnings)
     if is_partial:
-        body["status"] = "PARTIAL"
-        body["message"] = f"there are more series than these {len(series)}, which have the most spans"
+        reasons.append(f"there are more series than these {len(series)}, which have the most spans")
+    if reasons:
+        body |= {"status": "PARTIAL", "message": " ".join(reasons)}
     return Response(orjson.dumps(body, option=orjson.OPT_SERIALIZE_NUMPY), media_type="application/json")
 
 

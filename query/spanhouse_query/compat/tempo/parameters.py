@@ -65,6 +65,10 @@ class WithinParameters(Parameters):
         return TimeRange(max(0, end - self._length) if self.start is None else self.start, end)
 
     @property
+    def earliest(self) -> int:
+        return self.range.start
+
+    @property
     def _length(self) -> int:
         return HOUR_NS
 

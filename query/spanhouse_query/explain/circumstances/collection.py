@@ -15,7 +15,6 @@ from spanhouse_query.explain.ranking import Suspect
 from spanhouse_query.explain.senders import Senders
 from spanhouse_query.explain.span_choice import choose_periods
 from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.logs.selection import logs_retention_start
 from spanhouse_query.traces.sample_plan import Plan
 
 _PERIOD = 15 * MINUTE_NS
@@ -28,7 +27,7 @@ async def find_circumstances(
     reader, service, first = context.reader, suspect.node, suspect.findings[0]
     known = [finding.evidence for finding in suspect.findings]
     periods = choose_periods(forest, first.affected, _PERIOD)
-    has_logs = all(period.start >= logs_retention_start(context) for period in periods)
+    has_logs = all(period.start >= context.reader.kept_from("logs") for period in periods)
     patterns = await find_frequent_patterns(reader, service, periods, known) if has_logs else []
     if logged := [evidence for evidence in (*patterns, *known) if evidence.logs_q and evidence.new]:
         await add_logged_reason(reader, logged[0], periods[1])

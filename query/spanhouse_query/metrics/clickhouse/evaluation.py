@@ -88,7 +88,7 @@ class Evaluation:
         has_tiers = any(
             can_use_tiers(series, query) or can_use_histogram_points(series, query) for series in self._examples
         )
-        if self._can_use_minutes(query) or not has_tiers:
+        if self.can_use_minutes(query) or not has_tiers:
             return []
         return await split_by_tier(self.reader, query.steps, query.window)
 
@@ -98,7 +98,7 @@ class Evaluation:
         If there are `slices`, the rollup table of each slice is read. Otherwise, per-minute rollups are read where they
         exist, and raw data points elsewhere.
         """
-        uses_minutes = not slices and self._can_use_minutes(query)
+        uses_minutes = not slices and self.can_use_minutes(query)
         count = await count_rolled_up_steps(self.reader, query) if uses_minutes else 0
         matrices = []
         for steps, strategies in zip(
@@ -109,7 +109,7 @@ class Evaluation:
                 matrices.append(await self._read(part, strategies(part, slices)))
         return Result(matrices[0] if len(matrices) == 1 else Matrix.join_steps(matrices), uses_minutes=count > 0)
 
-    def _can_use_minutes(self, query: WindowQuery) -> bool:
+    def can_use_minutes(self, query: WindowQuery) -> bool:
         return can_use_minutes(self.reader, query, self.kinds)
 
     @property

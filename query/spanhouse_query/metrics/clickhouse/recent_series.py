@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from spanhouse_runtime.units import HOUR_MS
 
+from spanhouse_query.metrics.clickhouse.tier_coverage import find_resolution
 from spanhouse_query.store_access.reader import Reader
 
 MAX_CLOCK_SKEW = HOUR_MS
@@ -17,4 +18,5 @@ HAS_POINTS = f"""last_point >= fromUnixTimestamp64Milli({{points_from:Int64}}, '
 def points_from(reader: Reader, start: int) -> int:
     """Return the parameter of HAS_POINTS for a query that begins at a time in unix milliseconds."""
     # Without points, a window begins with the rollup that contains its start.
-    return max(0, start - HOUR_MS if start < reader.points_start else start)
+    resolution = find_resolution(reader, start)
+    return max(0, start - max(HOUR_MS, resolution.window) if resolution else start)

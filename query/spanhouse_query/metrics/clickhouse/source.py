@@ -4,18 +4,20 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 
 from anyio import to_thread
+from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_query.metrics.clickhouse.catalogue import NamedPart, named_parts, read_catalogue, read_versions
 from spanhouse_query.metrics.clickhouse.evaluation import Evaluation, split_into_batches
 from spanhouse_query.metrics.clickhouse.exemplars import read_exemplars
 from spanhouse_query.metrics.clickhouse.hour_cache import HourCache, is_cacheable
-from spanhouse_query.metrics.clickhouse.points.evaluation import PointEvaluation
+from spanhouse_query.metrics.clickhouse.points.evaluation import INSTANT_FUNCTIONS, PointEvaluation, has_rollups
 from spanhouse_query.metrics.clickhouse.recent_series import points_from
 from spanhouse_query.metrics.clickhouse.selection import select_parts, select_series
 from spanhouse_query.metrics.clickhouse.series_ids import SeriesSearch
-from spanhouse_query.metrics.clickhouse.tier_coverage import lacks_points, points_per_series
+from spanhouse_query.metrics.clickhouse.tier_coverage import lacks_points, list_resolutions, points_per_series
 from spanhouse_query.metrics.identity.identities import Identities
 from spanhouse_query.metrics.identity.learning import read_identities
 from spanhouse_query.metrics.refusals import count_refusals, describe_refusal
@@ -24,6 +26,7 @@ from spanhouse_query.metrics.series.limits import Budget
 from spanhouse_query.metrics.series.matrix import Matrix
 from spanhouse_query.metrics.series.metric import CatalogueEntry, Metric
 from spanhouse_query.metrics.series.raw_samples import split_histogram_series, split_series
+from spanhouse_query.metrics.series.resolution import evaluate_whole_windows, split_by_resolution
 from spanhouse_query.metrics.series.selector import Selector
 from spanhouse_query.metrics.series.source import Exemplar, Grouping, RawSeries, Selection, Series, WindowQuery
 from spanhouse_query.store_access.query_cache import TenantCache
@@ -60,6 +63,7 @@ class StoredMetrics:
         return await read_catalogue(self._reader)
 
     async def select(self, selector: Selector, start: int, end: int) -> Selection:
+        self._reader.note_expiry("days", start * MILLISECOND_NS)
         since = points_from(self._reader, start)
         versions = await self._read_versions(selector, since) if self._parts is None else {}
         cache = self._cache or self._reader.cache
@@ -77,6 +81,8 @@ class StoredMetrics:
             if current != identities:
                 selection, _ = await select_series(search, selector, parts, identities := current)
         self._identities = identities
+        if start < self._reader.minutes_start and any(s.metric.type == "summary" for s in selection.series):
+            self._reader.note_expiry("summaries", start * MILLISECOND_NS)
         return selection
 
     async def names(self, selector: Selector) -> set[str]:
@@ -94,12 +100,24 @@ class StoredMetrics:
             selection.is_complete,
             grouping,
         )
+        evaluate = partial(self._evaluate, evaluation, layout.fingerprint)
+        resolutions = list_resolutions(self._reader) if any(has_rollups(kind[0]) for kind in layout.kinds) else []
+        matrices = []
+        for part, resolution in split_by_resolution(query, resolutions, self._reader.now // MILLISECOND_NS):
+            if resolution is None or part.function in INSTANT_FUNCTIONS or evaluation.can_use_minutes(part):
+                matrices.append(await evaluate(part))
+            else:
+                matrices.append(await evaluate_whole_windows(part, resolution, evaluate))
+        return matrices[0] if len(matrices) == 1 else await to_thread.run_sync(Matrix.join_steps, matrices)
+
+    async def _evaluate(self, evaluation: Evaluation, fingerprint: int, query: WindowQuery) -> Matrix:
         slices = await evaluation.split_by_tier(query)
-        needs_tiers = slices or lacks_points(self._reader, query.steps.start - query.window, query.steps.last)
-        if self._cache is None or needs_tiers or not is_cacheable(query.steps, (kind[0] for kind in layout.kinds)):
+        needs_tiers = slices or lacks_points(self._reader, query.steps.start - query.window)
+        if self._cache is None or needs_tiers or not is_cacheable(query.steps, (kind[0] for kind in evaluation.kinds)):
             return (await evaluation.evaluate(query, slices)).matrix
+        grouping = evaluation.grouping
         grouping_key = grouping and (grouping.aggregation, *grouping.key(_POINT_LABELS))
-        cache = HourCache(self._reader, self._cache, (layout.fingerprint, selection.point_matchers, grouping_key))
+        cache = HourCache(self._reader, self._cache, (fingerprint, evaluation.point_matchers, grouping_key))
         return await cache.evaluate(query, lambda steps: evaluation.evaluate(replace(query, steps=steps), slices))
 
     async def samples(self, selection: Selection, after: int, until: int) -> Sequence[RawSeries]:
@@ -120,6 +138,8 @@ class StoredMetrics:
     async def exemplars(
         self, selection: Selection, after: int, until: int
     ) -> Sequence[tuple[Series, Sequence[Exemplar]]]:
+        if selection.series:
+            self._reader.note_expiry("points", after * MILLISECOND_NS)
         return await read_exemplars(self._reader, selection.series, after, until, limit=_MAX_EXEMPLARS)
 
     async def _warn_of_refusals(self, selector: Selector, parts: Sequence[NamedPart], start: int, end: int) -> None:

@@ -3,17 +3,20 @@
 A tier summarizes data points in windows of five minutes, an hour or a day. A tier window contains the samples that a
 PromQL function such as `sum_over_time` sees at the end of the window. So tier windows that lie within the windows of a
 query give the same result as data points, except that tiers ignore NaN.
+
+Points expire first, and then each tier before the next coarser one. `list_resolutions` says what remains of each time.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from itertools import groupby
 
 from spanhouse_runtime.concurrently import run_both
 from spanhouse_runtime.units import DAY_MS, HOUR_MS, round_up
 
-from spanhouse_query.metrics.series.annotations import add_warning
+from spanhouse_query.metrics.series.resolution import Resolution, warn_of_estimate
 from spanhouse_query.metrics.series.steps import Steps
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.tiers import TierName
@@ -39,6 +42,7 @@ class Tier:
 
 FIVE_MINUTES = Tier("five_minutes", "_5m", 300_000)
 TIERS = (Tier("day", "_1d", DAY_MS), Tier("hour", "_1h", HOUR_MS), FIVE_MINUTES)
+_TIER_BY_NAME: dict[str, Tier] = {tier.name: tier for tier in TIERS}
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,9 +57,14 @@ class TierSlice:
     until: int
 
     @property
+    def window(self) -> int:
+        """The length of the rollup's time windows, or 0 for data points."""
+        return self.tier.window if self.tier else 0
+
+    @property
     def rows_per_series(self) -> int:
         """Usual number of database rows of one series in this part of the time range."""
-        return (self.until - self.after) // (self.tier.window if self.tier else _USUAL_INTERVAL)
+        return (self.until - self.after) // (self.window or _USUAL_INTERVAL)
 
 
 def points_per_series(milliseconds: int) -> int:
@@ -86,25 +95,55 @@ WHERE a.newest >= r.seen
 """
 
 
-def lacks_points(reader: Reader, after: int, until: int) -> bool:
-    """Return whether a part of (after, until] has rollups by minutes, but its data points may be deleted."""
-    return max(after, reader.minutes_start) < min(until, reader.points_start)
+def list_resolutions(reader: Reader) -> list[Resolution]:
+    """Return each tier with the end of its last window whose finer data may be deleted, the coarsest tier first."""
+    starts = zip(TIERS, (reader.hours_start, reader.minutes_start, reader.points_start), strict=True)
+    return [Resolution(tier.name, tier.window, round_up(start, tier.window)) for tier, start in starts if start]
 
 
-def replace_deleted_points(reader: Reader, slices: Sequence[TierSlice]) -> list[TierSlice]:
-    """Return slices that read the rollup by five minutes wherever data points may be deleted."""
-    result = []
+def find_resolution(reader: Reader, after: int) -> Resolution | None:
+    """Return the finest tier that has all data after a time, or None if the data points have it."""
+    return next((resolution for resolution in list_resolutions(reader) if after < resolution.until), None)
+
+
+def lacks_points(reader: Reader, after: int) -> bool:
+    """Return whether some data points after a time may be deleted."""
+    return find_resolution(reader, after) is not None
+
+
+def replace_deleted(reader: Reader, slices: Sequence[TierSlice]) -> list[TierSlice]:
+    """Return consecutive slices that read the finest remaining tier wherever their own data may be deleted.
+
+    If points and five minutes remain from 12:03 on, the points of (9:30, 15:00] become the hours up to 13:00 and the
+    points after that. The first of these hours begins before the range, so the result is an estimate.
+    """
+    result = list(slices)
+    for resolution in list_resolutions(reader):
+        tier = _TIER_BY_NAME[resolution.name]
+        replaced = [piece for part in result for piece in _replace_before(part, resolution.until, tier)]
+        if replaced != result:
+            warn_of_estimate(tier.name)
+        result = replaced
+    return _join_neighbours(result)
+
+
+def _replace_before(part: TierSlice, boundary: int, tier: Tier) -> list[TierSlice]:
+    if part.window >= tier.window or part.after >= boundary:
+        return [part]
+    if part.until <= boundary:
+        return [replace(part, tier=tier)]
+    return [TierSlice(tier, part.after, boundary), replace(part, after=boundary)]
+
+
+def _join_neighbours(slices: Sequence[TierSlice]) -> list[TierSlice]:
+    groups = (list(group) for _, group in groupby(slices, key=lambda part: part.tier))
+    return [replace(group[0], until=group[-1].until) for group in groups]
+
+
+def record_tiers(reader: Reader, slices: Sequence[TierSlice]) -> None:
     for part in slices:
-        if part.tier or not lacks_points(reader, part.after, part.until):
-            result.append(part)
-            continue
-        boundary = min(part.until, round_up(reader.points_start, FIVE_MINUTES.window))
-        result.append(TierSlice(FIVE_MINUTES, part.after, boundary))
-        if boundary < part.until:
-            result.append(TierSlice(None, boundary, part.until))
-        reader.record_tier(FIVE_MINUTES.name)
-        add_warning("the points of this time are deleted, so the result is an estimate from rollups by five minutes")
-    return result
+        if part.tier:
+            reader.record_tier(part.tier.name)
 
 
 async def split_by_tier(reader: Reader, steps: Steps, window: int) -> list[TierSlice]:
@@ -115,8 +154,9 @@ async def split_by_tier(reader: Reader, steps: Steps, window: int) -> list[TierS
     """
     after, until = steps.start - window, steps.last
     slices = await _find_exact_slices(reader, steps, window)
-    if lacks_points(reader, after, until):
-        return replace_deleted_points(reader, slices or [TierSlice(None, after, until)])
+    if lacks_points(reader, after):
+        slices = replace_deleted(reader, slices or [TierSlice(None, after, until)])
+    record_tiers(reader, slices)
     return slices
 
 
@@ -124,7 +164,7 @@ async def _find_exact_slices(reader: Reader, steps: Steps, window: int) -> list[
     after, until = steps.start - window, steps.last
     multiples = (steps.start, steps.step, window) if steps.count > 1 else ()
     tiers = [tier for tier in TIERS if not any(value % tier.window for value in multiples)]
-    if not tiers or (until - after < _MIN_RANGE and not lacks_points(reader, after, until)):
+    if not tiers or (until - after < _MIN_RANGE and not lacks_points(reader, after)):
         return []
     hours_until, days_until = await run_both(
         rolled_up_until(reader, HOUR_MS, after, until), rolled_up_until(reader, DAY_MS, after, until)
@@ -133,9 +173,6 @@ async def _find_exact_slices(reader: Reader, steps: Steps, window: int) -> list[
     in_tiers = sum(part.until - part.after for part in slices if part.tier)
     if not in_tiers or (after >= reader.points_start and in_tiers * 2 < until - after):
         return []
-    for tier in reversed(TIERS):
-        if any(part.tier is tier for part in slices):
-            reader.record_tier(tier.name)
     return slices
 
 

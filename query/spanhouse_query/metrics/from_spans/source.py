@@ -5,9 +5,11 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 
 import numpy as np
 from anyio import to_thread
+from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.metrics.clickhouse.matchers import filter_label_values, filter_values
@@ -22,11 +24,14 @@ from spanhouse_query.metrics.series.labels import METRIC_NAME, Labels
 from spanhouse_query.metrics.series.limits import Budget
 from spanhouse_query.metrics.series.matrix import Matrix
 from spanhouse_query.metrics.series.metric import CatalogueEntry
+from spanhouse_query.metrics.series.resolution import evaluate_whole_windows, split_by_resolution
 from spanhouse_query.metrics.series.selector import Alternatives, Matcher, Selector
 from spanhouse_query.metrics.series.source import Exemplar, Grouping, RawSeries, Selection, Series, WindowQuery
 from spanhouse_query.metrics.series.steps import Steps
+from spanhouse_query.store_access.expiry import DataKind
 
 SEEN_TABLES: dict[Signal, str] = {"traces": "red_1d", "logs": "log_counts_1m"}
+_DATA_KINDS: dict[Signal, DataKind] = {"traces": "days", "logs": "log counts"}
 _SEEN_COLUMNS = {
     "traces": "toUnixTimestamp64Milli(min(first_seen)) AS first, toUnixTimestamp64Milli(max(last_seen)) AS last",
     "logs": "min(minute)::Int64 * 1000 AS first, if(first = 0, 0, max(minute)::Int64 * 1000 + 60000) AS last",
@@ -89,11 +94,24 @@ class SpanMetrics:
         series: list[SpanSeries] = []
         for name, matchers_of_name in alternatives.items():
             metric, own = SPAN_METRICS[name], tuple(dict.fromkeys(matchers_of_name))
+            self._context.reader.note_expiry(_DATA_KINDS[metric.signal], start * MILLISECOND_NS)
             labels = await self._list_labels(metric, own, start, end) if self._lists_series else [{}]
             series += [_build_series(metric, own, one) for one in labels]
         return Selection(series, selector.point_matchers)
 
     async def evaluate(self, selection: Selection, query: WindowQuery, grouping: Grouping | None = None) -> Matrix:
+        evaluate = partial(self._evaluate, selection, grouping)
+        has_rollups = any(metric.signal == "traces" for metric, _ in _metrics_of(selection))
+        resolutions = self._timelines.resolutions if has_rollups else []
+        matrices = []
+        for part, resolution in split_by_resolution(query, resolutions, self._timelines.now):
+            if resolution is None:
+                matrices.append(await evaluate(part))
+            else:
+                matrices.append(await evaluate_whole_windows(part, resolution, evaluate))
+        return matrices[0] if len(matrices) == 1 else await to_thread.run_sync(Matrix.join_steps, matrices)
+
+    async def _evaluate(self, selection: Selection, grouping: Grouping | None, query: WindowQuery) -> Matrix:
         if query.function in GROWTH_FUNCTIONS:
             timeline = self._timelines.for_windows(query.steps, windows_of(query))
         else:
@@ -135,6 +153,7 @@ class SpanMetrics:
     async def exemplars(
         self, selection: Selection, after: int, until: int
     ) -> Sequence[tuple[Series, Sequence[Exemplar]]]:
+        self._context.reader.note_expiry("spans", after * MILLISECOND_NS)
         return [
             (_build_series(metric, alternatives, labels), exemplars)
             for metric, alternatives in _metrics_of(selection)

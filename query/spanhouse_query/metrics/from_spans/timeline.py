@@ -17,6 +17,7 @@ from spanhouse_runtime.units import DAY_MS, HOUR_MS, MILLISECOND_NS, MINUTE_MS, 
 from spanhouse_storage import Retention
 
 from spanhouse_query.metrics.series.limits import TooManySamples
+from spanhouse_query.metrics.series.resolution import Resolution
 from spanhouse_query.metrics.series.steps import Steps
 from spanhouse_query.store_access.tiers import HOUR_TIER, MINUTE_TIER, Tier, retention_start
 from spanhouse_query.store_access.time_range import TimeRange
@@ -91,6 +92,10 @@ class TimelineBuilder:
         """Return a timeline builder for the current time `now`, in unix nanoseconds."""
         minutes, hours = (retention_start(tier, retention, now) // MILLISECOND_NS for tier in (MINUTE_TIER, HOUR_TIER))
         return cls(now // MILLISECOND_NS, minutes, hours)
+
+    @property
+    def resolutions(self) -> list[Resolution]:
+        return [Resolution("day", DAY_MS, self.hours_since), Resolution("hour", HOUR_MS, self.minutes_since)]
 
     def for_windows(self, steps: Steps, windows: Sequence[int]) -> Timeline | None:
         """Return a timeline with boundaries at both ends of each time window of a query.

@@ -29,7 +29,8 @@ from spanhouse_query.metrics.clickhouse.tier_coverage import (
     TierSlice,
     lacks_points,
     points_per_series,
-    replace_deleted_points,
+    record_tiers,
+    replace_deleted,
     split_by_tier,
 )
 from spanhouse_query.metrics.queries.histograms import Bucket, ExponentialCounts, merge_explicit, merge_exponential
@@ -253,9 +254,10 @@ class IncrementReader:
         has_tiers = self.metric.type != "summary"
         slices = await split_by_tier(self.reader, self.steps, step) if has_tiers else []
         rows = points_per_series(self.steps.last - start)
-        if slices or (has_tiers and lacks_points(self.reader, after, start)):
+        if slices or (has_tiers and lacks_points(self.reader, after)):
             slices = slices or [TierSlice(None, start, self.steps.last)]
-            slices = replace_deleted_points(self.reader, [TierSlice(None, after, start), *slices])
+            slices = [*replace_deleted(self.reader, [TierSlice(None, after, start)]), *slices]
+            record_tiers(self.reader, slices)
             rows = 2 * sum(part.rows_per_series for part in slices)  # rollups keep two points for each of their windows
         parts = []
         for batch in split_into_batches(list(zip(series, group.tolist(), strict=True)), cost * rows):

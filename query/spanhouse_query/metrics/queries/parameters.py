@@ -7,7 +7,7 @@ from typing import Annotated, Any, Literal
 
 from pydantic import BeforeValidator, Field, WithJsonSchema, model_validator
 from pydantic_core import PydanticCustomError
-from spanhouse_runtime.units import MILLISECOND_NS, MINUTE_NS
+from spanhouse_runtime.units import MILLISECOND_NS, MINUTE_NS, round_up
 
 from spanhouse_query.filters import FilterError
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -21,7 +21,7 @@ from spanhouse_query.http_api.parameters import (
     align_to_step,
 )
 from spanhouse_query.http_api.problems import invalid_parameter
-from spanhouse_query.metrics.clickhouse.tier_coverage import FIVE_MINUTES, lacks_points
+from spanhouse_query.metrics.clickhouse.tier_coverage import find_resolution
 from spanhouse_query.metrics.queries.evaluation import MetricQuery, QueryResult
 from spanhouse_query.metrics.queries.grouping import Grouping, parse_grouping
 from spanhouse_query.metrics.queries.metric_lookup import QueriedMetric, find_metric
@@ -37,10 +37,9 @@ from spanhouse_query.metrics.queries.plan import (
 from spanhouse_query.metrics.queries.series_selection import select_series
 from spanhouse_query.metrics.refusals import note_refusals
 from spanhouse_query.metrics.series import MetricType, Steps
+from spanhouse_query.metrics.series.resolution import Resolution
 from spanhouse_query.store_access.reader import RangeAnswer, Reader, format_range
-from spanhouse_query.store_access.time_range import TimeRange
-
-_ROLLUP_NS = FIVE_MINUTES.window * MILLISECOND_NS
+from spanhouse_query.store_access.time_range import TimeRange, format_instant
 
 
 def _aggregation(value: Any) -> str:
@@ -139,9 +138,20 @@ class SeriesParameters(MetricParameters, RangeParameters):
     )
     limit: int = Field(50, ge=1, le=1000, description="Maximum number of groups, those with the greatest values.")
 
-    def needs_rollups(self, reader: Reader) -> bool:
-        """Return whether some data points of the time range are deleted, and only their rollups remain."""
-        return lacks_points(reader, self.range.start // MILLISECOND_NS, self.range.end // MILLISECOND_NS)
+    @property
+    def shift(self) -> int:
+        """How much earlier the query also reads, to compare with that time, in nanoseconds."""
+        return 0
+
+    def resolution(self, reader: Reader, start: int) -> Resolution | None:
+        """Return the finest rollup that has all data from a time on, or None if no data point is deleted."""
+        return find_resolution(reader, (start - self.shift) // MILLISECOND_NS)
+
+    def warn_of_resolution(self, reader: Reader, resolution: Resolution) -> None:
+        rollup, until = resolution.name.replace("_", " "), format_instant(resolution.until * MILLISECOND_NS)
+        reader.warn(f"Only rollups by {rollup} remain before {until}, so the range and its steps are rounded to them.")
+        if self.shift % (resolution.window * MILLISECOND_NS):
+            reader.warn("The earlier values are estimates, because the comparison does not fit these rollups.")
 
     async def query(self, context: RequestContext, steps: Steps, averaged_steps: int = 1) -> MetricQuery:
         """Return the metric query that the request parameters describe.
@@ -153,6 +163,8 @@ class SeriesParameters(MetricParameters, RangeParameters):
         staleness = max(1, self.staleness // MILLISECOND_NS)
         since = steps.start - averaged_steps * steps.step - staleness
         selection = await select_series(context.reader, metric, self.q, self.group_by, since=since)
+        if metric.type == "summary":
+            context.reader.note_expiry("summaries", (steps.start - steps.step) * MILLISECOND_NS)
         await note_refusals(context.reader, [metric.name], since, self.range.end // MILLISECOND_NS)
         names = self.group_by.names
         return MetricQuery(context.reader, metric, selection, names, plan, staleness, self.limit, averaged_steps)
@@ -183,11 +195,15 @@ class PointsParameters(SeriesParameters):
         """
         if self.step is not None and self.step % MILLISECOND_NS:
             raise invalid_parameter("step", "step must be a multiple of 1ms")
-        needs_rollups = self.needs_rollups(reader)
-        min_step = _ROLLUP_NS if needs_rollups else MINUTE_NS
-        effective, step = align_to_step(
-            self.range, self.step, min_step=min_step, require_multiple=needs_rollups, default_points=self.max_points
-        )
+        effective, step = align_to_step(self.range, self.step, min_step=MINUTE_NS, default_points=self.max_points)
+        lead = self.moving_average or 0
+        # A longer step can move the start into the time of an even coarser rollup.
+        while resolution := self.resolution(reader, effective.start - lead):
+            unit = resolution.window * MILLISECOND_NS
+            if step % unit == 0:
+                self.warn_of_resolution(reader, resolution)
+                break
+            effective, step = align_to_step(self.range, round_up(step, unit))
         count = (effective.end - effective.start) // step
         if count > self.max_points and "max_points" in self.model_fields_set:
             detail = f"the range has {count} steps, more than max_points={self.max_points}; omit step or max_points"
@@ -219,9 +235,9 @@ class ComparedParameters(SeriesParameters):
             raise PydanticCustomError("compare", "compare must be at least 1ms", {"parameter": "compare"})
         return self
 
-    def needs_rollups(self, reader: Reader) -> bool:
-        start, end = ((at - (self.compare or 0)) // MILLISECOND_NS for at in (self.range.start, self.range.end))
-        return super().needs_rollups(reader) or lacks_points(reader, start, end)
+    @property
+    def shift(self) -> int:
+        return self.compare or 0
 
     async def evaluate(
         self, context: RequestContext, steps: Steps, averaged_steps: int = 1
@@ -234,11 +250,16 @@ class ComparedParameters(SeriesParameters):
 
     def readable_range(self, reader: Reader) -> TimeRange:
         """Return the time range, widened to whole windows of a rollup if its data points are deleted."""
-        if not self.needs_rollups(reader):
+        resolution = self.resolution(reader, self.range.start)
+        if resolution is None:
             return self.range
-        aligned = self.range.align(_ROLLUP_NS)
+        self.warn_of_resolution(reader, resolution)
+        start, end = self.range.start, self.range.end
+        unit = resolution.window * MILLISECOND_NS
+        end_resolution = self.resolution(reader, end - 1)
+        aligned_end = round_up(end, end_resolution.window * MILLISECOND_NS) if end_resolution else end
         # Time that has not passed would lower rates.
-        return aligned if aligned.end <= reader.now else TimeRange(aligned.start, self.range.end)
+        return TimeRange(start // unit * unit, aligned_end if aligned_end <= reader.now else end)
 
     def compared_range(self, time_range: TimeRange) -> RangeAnswer | None:
         """Return the earlier time range with which a range is compared, or None without a comparison."""

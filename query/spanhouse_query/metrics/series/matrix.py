@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 
 from spanhouse_query.metrics.series.arrays import Bools, Floats
 from spanhouse_query.metrics.series.labels import Identity, Labels, identity
+from spanhouse_query.metrics.series.native_histograms.arithmetic import scale_histograms
 from spanhouse_query.metrics.series.native_histograms.matrix import HistogramMatrix
 
 
@@ -61,10 +62,7 @@ class Matrix:
 
     @classmethod
     def join_steps(cls, parts: Sequence[Matrix]) -> Matrix:
-        """Join matrices of consecutive time steps, whose series are matched by their labels.
-
-        Native histograms are not supported.
-        """
+        """Join matrices of consecutive time steps, whose series are matched by their labels."""
         labels: dict[Identity, Labels] = {}
         keys = []
         for part in parts:
@@ -77,7 +75,21 @@ class Matrix:
             rows, steps = [row_by_key[key] for key in part_keys], slice(first, first + part.shape[1])
             matrix.values[rows, steps], matrix.present[rows, steps] = part.values, part.present
             first += part.shape[1]
-        return matrix
+        if all(part.histograms is None for part in parts):
+            return matrix
+        histograms = [
+            part._histograms_in_rows([row_by_key[key] for key in part_keys], len(labels)).transpose()
+            for part, part_keys in zip(parts, keys, strict=True)
+        ]
+        return replace(matrix, histograms=HistogramMatrix.concatenate(histograms).transpose())
+
+    def _histograms_in_rows(self, rows: Sequence[int], count: int) -> HistogramMatrix:
+        """Return a matrix of `count` rows, which has the native histograms of each series in one of `rows`."""
+        own = self.histograms or HistogramMatrix.empty(self.shape)
+        with_empty_row = HistogramMatrix.concatenate([own, HistogramMatrix.empty((1, self.shape[1]))])
+        sources = np.full(count, len(rows))
+        sources[rows] = np.arange(len(rows))
+        return with_empty_row.take(sources)
 
     @property
     def shape(self) -> tuple[int, int]:
@@ -106,6 +118,16 @@ class Matrix:
             None if self.histograms is None else self.histograms.take(rows),
         )
 
+    def take_steps(self, steps: NDArray[np.intp]) -> Matrix:
+        """Return the selected time steps in the given order. A step may occur several times."""
+        histograms = None if self.histograms is None else self.histograms.take_steps(steps)
+        return Matrix(self.labels, self.values.take(steps, axis=1), self.present.take(steps, axis=1), histograms)
+
+    def scale(self, factor: float) -> Matrix:
+        """Return the matrix with all numbers and native histograms multiplied by a factor."""
+        histograms = self.histograms and scale_histograms(self.histograms, np.full(self.shape, factor))
+        return replace(self, values=self.values * factor, histograms=histograms)
+
     def mask(self, cells: Bools) -> Matrix:
         """Return the matrix with only the samples in the selected cells."""
         histograms = None if self.histograms is None else self.histograms.mask(cells)
@@ -115,7 +137,7 @@ class Matrix:
         """Return a matrix that repeats the only column of this matrix `steps` times."""
         shape = (len(self.labels), steps)
         values, present = np.broadcast_to(self.values, shape), np.broadcast_to(self.present, shape)
-        histograms = None if self.histograms is None else self.histograms.repeat(steps)
+        histograms = None if self.histograms is None else self.histograms.take_steps(np.zeros(steps, np.intp))
         return Matrix(self.labels, values, present, histograms)
 
     def drop_empty(self) -> Matrix:

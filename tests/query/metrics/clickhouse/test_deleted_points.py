@@ -103,12 +103,14 @@ def test_charts_have_the_same_values_in_steps_of_five_minutes(both, metric, aggr
     assert (answer["step_ns"], answer["meta"]["tiers"]) == (300 * SECOND, ["five_minutes"])
 
 
-def test_ranges_are_widened_and_shorter_steps_refused(both):
+def test_ranges_and_steps_are_widened(both):
     _, short = both
     total = short.chart("jobs", START + 10, START + 400, aggregation="increase", is_total=True)
     assert numbers(total) == {(): 1200}
     assert total["meta"]["effective"] == {"from": str(START * SECOND), "to": str((START + 600) * SECOND)}
-    assert "step must be a multiple of 300 s" in short.chart("level", START, START + HOUR, step="1m")["detail"]
+    widened = short.chart("level", START, START + HOUR, step="1m")
+    assert widened["step_ns"] == 300 * SECOND
+    assert "Only rollups by five minutes remain" in widened["meta"]["warnings"][0]
     recent = short.chart("level", BOUNDARY + 600, BOUNDARY + HOUR)
     assert (recent["step_ns"], recent["meta"]["tiers"]) == (60 * SECOND, None)
 

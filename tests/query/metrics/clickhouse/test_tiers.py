@@ -144,7 +144,8 @@ def test_late_points_are_read_unless_points_of_their_hour_are_deleted(service, t
 
     def slices_after_point_at(second, *, points_start):
         feed(service, tenant, {"web": [gauge("level", number(1, at=(BEGIN + second) * SECOND))]})
-        reader = Reader(service.store, tenant, BEGIN * SECOND, points_start=points_start)
+        reader = Reader(service.store, tenant, BEGIN * SECOND)
+        reader.points_start = points_start
         return anyio.run(lambda: split_by_tier(reader, Steps.at(until), until - after))
 
     # Its hour ends less than two hours after the oldest remaining points, so it is not rolled up again.

@@ -40,7 +40,7 @@ def can_use_minutes(reader: Reader, query: WindowQuery, kinds: Sequence[Sequence
     boundaries = (steps.start, query.window, steps.step if steps.count > 1 else MINUTE_MS)
     counters = sum(len(kind) for kind in kinds if has_minutes(kind[0]))
     has_past_hours = steps.start <= reader.now // MILLISECOND_NS // HOUR_MS * HOUR_MS
-    is_needed = lacks_points(reader, steps.start - query.window, steps.last)
+    is_needed = lacks_points(reader, steps.start - query.window)
     min_range = 0 if is_needed or (counters >= _MANY_SERIES and has_past_hours) else _MIN_RANGE
     return (
         query.function in ("rate", "increase")

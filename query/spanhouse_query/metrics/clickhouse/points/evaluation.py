@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from anyio import to_thread
+from spanhouse_runtime.units import round_up
 
 from spanhouse_query.metrics.clickhouse.points.columns import PointRange
 from spanhouse_query.metrics.clickhouse.points.engine_functions import evaluate_in_engine, is_supported
@@ -13,10 +14,11 @@ from spanhouse_query.metrics.clickhouse.points.histograms import read_histograms
 from spanhouse_query.metrics.clickhouse.points.numbers import LabeledSamples, read_numbers
 from spanhouse_query.metrics.clickhouse.target_info import target_info_samples
 from spanhouse_query.metrics.clickhouse.tier_coverage import (
-    FIVE_MINUTES,
     TierSlice,
+    find_resolution,
     lacks_points,
-    replace_deleted_points,
+    record_tiers,
+    replace_deleted,
 )
 from spanhouse_query.metrics.series.labels import Labels
 from spanhouse_query.metrics.series.limits import Budget
@@ -29,9 +31,18 @@ from spanhouse_query.metrics.series.native_histograms.functions import (
     apply_histogram_function,
 )
 from spanhouse_query.metrics.series.range_functions import RANGE_FUNCTIONS, apply_range_function
+from spanhouse_query.metrics.series.resolution import find_current
+from spanhouse_query.metrics.series.samples import Samples
 from spanhouse_query.metrics.series.selector import Alternatives
 from spanhouse_query.metrics.series.source import Series, WindowQuery
 from spanhouse_query.store_access.reader import Reader
+
+INSTANT_FUNCTIONS = ("instant", "timestamp")
+"""The functions of the newest sample, whose window is only the greatest age of this sample."""
+
+
+def has_rollups(series: Series) -> bool:
+    return series.metric.type != "summary" and series.part != "info"
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,7 +63,7 @@ class PointEvaluation:
     async def evaluate(self, query: WindowQuery, series: Sequence[Series]) -> Matrix:
         """Evaluate a PromQL range function for some series. Series without a result are left out."""
         after, until = query.steps.start - query.window, query.steps.last
-        if not is_supported(query, series[0]) or lacks_points(self.reader, after, until):
+        if not is_supported(query, series[0]) or lacks_points(self.reader, after):
             return await self._evaluate_samples(query, series)
         points = self._points(series, after, until)
         result = await evaluate_in_engine(self.reader, points, series, query, is_complete=self.is_complete(series))
@@ -66,12 +77,15 @@ class PointEvaluation:
         return any(series is kind for kind in self.complete_kinds)
 
     async def read_numbers(
-        self, series: Sequence[Series], after: int, until: int, *, with_start_ts: bool = False
+        self, series: Sequence[Series], after: int, until: int, *, with_start_ts: bool = False, as_totals: bool = False
     ) -> LabeledSamples:
-        """Read the numeric samples of series in the time range (after, until], in unix milliseconds."""
+        """Read the numeric samples of series in the time range (after, until], in unix milliseconds.
+
+        as_totals: whether deleted points are replaced by their sum in each rollup window, not by the first and last.
+        """
         if series[0].part == "info":
             return LabeledSamples([s.labels for s in series], target_info_samples(series, after, until))
-        points = self._points(series, after, until)
+        points = self._points(series, after, until, as_totals=as_totals)
         return await read_numbers(
             self.reader, points, series, self.point_matchers, self.budget, with_start_ts=with_start_ts
         )
@@ -81,35 +95,56 @@ class PointEvaluation:
         return await read_histograms(self.reader, self._points(series, after, until), series, self.budget)
 
     async def _evaluate_samples(self, query: WindowQuery, series: Sequence[Series]) -> Matrix:
-        after, until = query.steps.start - query.window, query.steps.last
-        deltas = series[0].metric.is_delta
+        resolution = find_resolution(self.reader, query.steps.start - query.window)
+        if resolution and query.function in INSTANT_FUNCTIONS and has_rollups(series[0]):
+            return await self._evaluate_newest(query, series, resolution.window)
+        matrix, _ = await self._apply(query, series, query.steps.last)
+        return matrix.drop_empty()
+
+    async def _evaluate_newest(self, query: WindowQuery, series: Sequence[Series], unit: int) -> Matrix:
+        """Evaluate a function of the newest sample from a rollup with windows of `unit` milliseconds."""
+        widened = replace(query, window=query.window + unit)
+        matrix, samples = await self._apply(widened, series, round_up(query.steps.last, unit))
+        metric = series[0].metric
+        if metric.is_delta and metric.type != "sum":  # these have one sample for each window, at its end
+            return matrix.drop_empty()
+        is_current = await to_thread.run_sync(find_current, samples, query.steps, query.window, unit)
+        return matrix.mask(is_current).drop_empty()
+
+    async def _apply(self, query: WindowQuery, series: Sequence[Series], until: int) -> tuple[Matrix, Samples]:
+        """Read the samples up to a time, and return the results of a function with them. Both have the same rows."""
+        after, deltas = query.steps.start - query.window, series[0].metric.is_delta
         if series[0].part == "histogram":
             native = await self.read_histograms(series, after, until)
             labels = [s.labels for s in series]
-            return await to_thread.run_sync(lambda: evaluate_histograms(query, labels, native, deltas=deltas))
-        with_start_ts = RANGE_FUNCTIONS[query.function].uses_start_ts and not deltas
-        numbers = await self.read_numbers(series, after, until, with_start_ts=with_start_ts)
-        return await to_thread.run_sync(lambda: _evaluate_numbers(query, numbers, deltas=deltas))
+            matrix = await to_thread.run_sync(lambda: _evaluate_histograms(query, labels, native, deltas=deltas))
+            return matrix, native.samples
+        uses_start_ts = RANGE_FUNCTIONS[query.function].uses_start_ts
+        numbers = await self.read_numbers(
+            series, after, until, with_start_ts=uses_start_ts and not deltas, as_totals=uses_start_ts and deltas
+        )
+        return await to_thread.run_sync(lambda: _evaluate_numbers(query, numbers, deltas=deltas)), numbers.samples
 
-    def _points(self, series: Sequence[Series], after: int, until: int) -> PointRange:
+    def _points(self, series: Sequence[Series], after: int, until: int, *, as_totals: bool = False) -> PointRange:
         metrics = sorted({s.metric.name for s in series})
         ids = [series_id for s in series for series_id in s.ids]
-        metric = series[0].metric
-        if self.tier_slices or metric.type == "summary" or not lacks_points(self.reader, after, until):
-            return PointRange(POINT_TABLES[metric.type], metrics, ids, after, until, self.tier_slices)
+        table, resolution = POINT_TABLES[series[0].metric.type], find_resolution(self.reader, after)
+        if self.tier_slices or resolution is None or not has_rollups(series[0]):
+            return PointRange(table, metrics, ids, after, until, self.tier_slices)
         # The rollup has the first and the last point of each window, also of the one that contains `until`.
-        slices = replace_deleted_points(self.reader, [TierSlice(None, after, until + FIVE_MINUTES.window)])
-        return PointRange(POINT_TABLES[metric.type], metrics, ids, after, until, slices, ids if metric.is_delta else ())
+        slices = replace_deleted(self.reader, [TierSlice(None, after, round_up(until, resolution.window))])
+        record_tiers(self.reader, slices)
+        return PointRange(table, metrics, ids, after, until, slices, ids if as_totals else ())
 
 
 def _evaluate_numbers(query: WindowQuery, numbers: LabeledSamples, *, deltas: bool) -> Matrix:
     values, present = apply_range_function(
         query.function, numbers.samples, query.steps, query.window, query.parameters, deltas=deltas
     )
-    return Matrix(numbers.labels, values, present).drop_empty()
+    return Matrix(numbers.labels, values, present)
 
 
-def evaluate_histograms(
+def _evaluate_histograms(
     query: WindowQuery, labels: Sequence[Labels], native: HistogramSamples, *, deltas: bool = False
 ) -> Matrix:
     """Apply a PromQL range function to samples that are native histograms.
@@ -118,9 +153,7 @@ def evaluate_histograms(
     """
     if query.function in FLOAT_FUNCTIONS:
         values, present = apply_float_function(query.function, native, query.steps, query.window)
-        return Matrix(labels, values, present).drop_empty()
+        return Matrix(labels, values, present)
     histograms = apply_histogram_function(query.function, native, query.steps, query.window, deltas=deltas)
-    if histograms is None:
-        return Matrix.empty(query.steps.count)
     blank = Matrix.blank(labels, query.steps.count)
-    return Matrix(labels, blank.values, blank.present, histograms).drop_empty()
+    return Matrix(labels, blank.values, blank.present, histograms)

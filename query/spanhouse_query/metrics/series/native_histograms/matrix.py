@@ -73,20 +73,18 @@ class HistogramMatrix:
             ),
         )
 
-    def repeat(self, steps: int) -> HistogramMatrix:
-        """Return a matrix that repeats the only column of this matrix `steps` times."""
-        old = self.buckets
-        cell = (old.cell[:, np.newaxis] * steps + np.arange(steps)).ravel()
-        buckets = Buckets(cell, np.repeat(old.side, steps), np.repeat(old.index, steps), np.repeat(old.count, steps))
-        return HistogramMatrix(
-            present=np.repeat(self.present, steps, axis=1),
-            count=np.repeat(self.count, steps, axis=1),
-            sum=np.repeat(self.sum, steps, axis=1),
-            zero_count=np.repeat(self.zero_count, steps, axis=1),
-            zero_threshold=np.repeat(self.zero_threshold, steps, axis=1),
-            scale=np.repeat(self.scale, steps, axis=1),
-            buckets=buckets,
-        )
+    def transpose(self) -> HistogramMatrix:
+        """Return the matrix with a row for each time step, and a column for each series."""
+        rows, steps = self.present.shape
+        row, step = np.divmod(self.buckets.cell, max(steps, 1))
+        arrays = (self.present, self.count, self.sum, self.zero_count, self.zero_threshold, self.scale)
+        present, count, total, zero_count, zero_threshold, scale = (array.T.copy() for array in arrays)
+        buckets = replace(self.buckets, cell=step * rows + row)
+        return HistogramMatrix(present, count, total, zero_count, zero_threshold, scale, buckets)
+
+    def take_steps(self, steps: NDArray[np.intp]) -> HistogramMatrix:
+        """Return the selected columns of the matrix in the given order. A column may occur several times."""
+        return self.transpose().take(steps).transpose()
 
     def mask(self, cells: Bools) -> HistogramMatrix:
         """Return the matrix with only the histograms in the selected cells."""
