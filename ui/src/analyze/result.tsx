@@ -6,7 +6,7 @@ import { Chart } from "../components/chart";
 import type { ChartProps } from "../components/chart-series";
 import { Name } from "../components/name";
 import { type Column, Table } from "../components/table";
-import { formatTime, plural } from "../format";
+import { plural } from "../format";
 import { ChangeText, relativeChange } from "../pages/services/changes";
 import { selectTimeRange } from "../state/range";
 import { analysisChart, keyText, rowLink, rowName } from "./groups";
@@ -103,6 +103,5 @@ function describeBasis({ total, other, measures, min_people, meta }: Analysis, n
     other && `“${measureTitle(measures[sortIndex]!.name)}” decides which groups are listed.`,
     meta.sampling && "Spans were sampled, so values estimate the traffic before sampling. Distinct values, minima and maxima are those of stored spans.",
     total.n > 0 && measures.some(({ is_estimate }) => is_estimate) && "≈ marks estimates.",
-    meta.kept_from && `Data before ${formatTime(meta.kept_from)} is deleted.`,
   ].filter((sentence): sentence is string => Boolean(sentence));
 }

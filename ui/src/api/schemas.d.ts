@@ -2731,8 +2731,10 @@ export type Meta = {
     tiers: ("raw" | "minute" | "five_minutes" | "hour" | "day")[] | null;
     /** Set if percentiles of metrics were estimated from sketches: the greatest relative error of the two values between which a percentile lies. */
     error: number | null;
-    /** Set if the range begins before the retention of spans or logs: earlier ones are deleted. Nanoseconds since 1970. */
+    /** Set if the range begins before the retention of the data that answers it, such as spans or logs: earlier data is deleted. Nanoseconds since 1970. */
     kept_from: string | null;
+    /** Set if data has expired, or only coarser rollups remain: what this means, for people. */
+    warnings: string[] | null;
     /** Set if a filter has two readings, or finds nothing and names an attribute that no data has. */
     hints: FilterHint[] | null;
     /** Set if points of the metric were dropped because of `max_series`. */
@@ -4603,6 +4605,8 @@ export type StoreStatus = {
     problem: string | null;
     /** Null without any, and for clients that get no totals. */
     damaged_parts: DamagedPart[] | null;
+    /** Sentences about the version of ClickHouse and the repair of stored spans, each with its remedy. Null without any, and for clients that get no totals. */
+    warnings: string[] | null;
     /** While `spanhouse promote` copies the history: the time from which it is complete, nanoseconds since 1970. Otherwise null. */
     history_since: string | null;
 };
@@ -4729,7 +4733,7 @@ export type TempoInstant = {
 
 export type TempoInstantAnswer = {
     metrics: Inspected;
-    /** PARTIAL if there are more series than the answer has. */
+    /** PARTIAL if series are left out, or spans have expired. */
     status: string | null;
     /** Explanation of a partial answer. */
     message: string | null;
@@ -4759,7 +4763,7 @@ export type TempoSeries = {
 
 export type TempoSeriesAnswer = {
     metrics: Inspected;
-    /** PARTIAL if there are more series than the answer has. */
+    /** PARTIAL if series are left out, or spans have expired. */
     status: string | null;
     /** Explanation of a partial answer. */
     message: string | null;
@@ -5217,6 +5221,8 @@ export type Verification = {
     /** Null for other actions than `check`, and on a cluster. */
     checked_parts: number | null;
     damaged_parts: DamagedPart[];
+    /** Intact data that depends on another version of ClickHouse, with the remedy. Only for `check`. */
+    format_problems: string[];
     /** What a repair would do to users and tokens. */
     consequences: string[];
 };

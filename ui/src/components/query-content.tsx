@@ -8,6 +8,7 @@ import { Icon } from "./icon";
 import { InexactCallsNotice } from "./inexact-calls-notice";
 import { withManualLinks } from "./manual-link";
 import { PlaceholderRows } from "./placeholder";
+import { WarningsNotice } from "./warnings-notice";
 
 const SLOW_AFTER_MS = 4000;
 
@@ -81,6 +82,7 @@ export function QueryContent<T>({ query, placeholder, children }: Props<T>) {
         <div class={isLoading ? "query-content stale" : "query-content"} aria-busy={isLoading}>
           {isLoading && <SlowHint />}
           <InexactCallsNotice answer={data} />
+          <WarningsNotice answer={data} />
           {children(data)}
         </div>
       )}

@@ -8,6 +8,7 @@ import type { Explanation } from "../../api/schemas";
 import { InexactCallsNotice } from "../../components/inexact-calls-notice";
 import { Placeholder } from "../../components/placeholder";
 import { ErrorNotice, Loading } from "../../components/query-content";
+import { WarningsNotice } from "../../components/warnings-notice";
 import { parameter, parameterValues, setParameters } from "../../state/location";
 import { isLive, range, searchesLatestChange } from "../../state/range";
 import { Causes, Improvements } from "./causes";
@@ -51,6 +52,7 @@ export function ExplainPage() {
       <Controls runAgain={() => setRun(run + 1)} />
       {error && <Failure error={error} />}
       <InexactCallsNotice answer={explanation} />
+      <WarningsNotice answer={explanation} />
       <div aria-live="polite" ref={verdict}>
         {isLoading && (
           <div class="verdict card" style={{ minHeight: minHeight ? `${minHeight}px` : undefined }}>

@@ -42,7 +42,6 @@ function Results({ spans, meta, searchLonger }: Answer & { searchLonger: (() => 
         {spans.length === 0 && "No spans found. "}
         {meta.truncated && `These are the first ${spans.length}. `}
         Searched from {formatTime(from)} to {endsInPast ? formatTime(to) : "now"}.{" "}
-        {meta.kept_from && `Spans before ${formatTime(meta.kept_from)} have expired. `}
         {endsInPast && searchLonger && (
           <button type="button" onClick={searchLonger}>
             Search 24 hours

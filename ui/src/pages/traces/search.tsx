@@ -15,6 +15,7 @@ import { type PagedList, type PagedSource, usePagedList } from "../../components
 import { Placeholder } from "../../components/placeholder";
 import { ErrorNotice, Loading } from "../../components/query-content";
 import { Tabs } from "../../components/tabs";
+import { WarningsNotice } from "../../components/warnings-notice";
 import { FacetLayout, FacetMenu } from "../../facets/facets";
 import { PageActions } from "../../shell/slots";
 import { SlowCodeCard } from "../../stacks/slow-code";
@@ -159,6 +160,7 @@ function TraceList({ filter, sort, traces, listRef }: ListProps) {
           Remove the last column
         </button>
       )}
+      <WarningsNotice answer={data} />
       {!data && !error && <Loading>Searching for traces…</Loading>}
       {data && (
         <section

@@ -13,6 +13,13 @@ const OWN_TENANT = "_spanhouse";
 interface PanelData {
   panel: Panel;
   data: unknown;
+  /** The warnings of all its responses. */
+  meta: { warnings: string[] };
+}
+
+interface Warned {
+  warnings?: string[];
+  meta?: { warnings?: string[] | null };
 }
 
 /** Load the data of a panel while it is visible. `refreshSeconds` is the shortest pause; 0 loads only once. */
@@ -21,8 +28,14 @@ export function usePanelData(panel: Panel, values: Values, refreshSeconds: numbe
   const key = isVisible ? JSON.stringify([source, [...values], range.value]) : "";
   const tenant = "own_metrics" in panel && panel.own_metrics ? OWN_TENANT : "";
   const load = async (fetch: Fetch) => {
-    const data = await kindOf(panel).load(panel, values, (path, parameters) => fetch(path, parameters, tenant));
-    return { panel, data };
+    const warnings: string[] = [];
+    const data = await kindOf(panel).load(panel, values, async <T,>(...[path, parameters]: Parameters<Fetch>) => {
+      const answer = await fetch<T & Warned>(path, parameters, tenant);
+      // A chart of PromQL has its warnings in its footnote.
+      if (panel.type !== "promql") warnings.push(...(answer.meta?.warnings ?? answer.warnings ?? []));
+      return answer;
+    });
+    return { panel, data, meta: { warnings: [...new Set(warnings)] } };
   };
   const query = useLoad<PanelData>(key, load, {
     refetchOnUpdate: isLive.value && refreshSeconds > 0,
