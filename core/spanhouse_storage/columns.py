@@ -119,6 +119,16 @@ def minutes_of_block(block: bytes) -> list[int]:
     return list(set(reading.array("<u4", height).tolist()))
 
 
+def describe_span_block(block: bytes) -> tuple[int, int]:
+    """Return the number of rows of a block for `spans_v2`, and their `arrived` in unix nanoseconds."""
+    reading = _Reading(block)
+    _width, height = reading.number(), reading.number()
+    _tenant, _type = reading.text(), reading.text()
+    reading.texts(Names())
+    _arrived, _type = reading.text(), reading.text()
+    return height, int(reading.array("<i8", 1)[0])
+
+
 def _member_types(kind: str) -> list[str]:
     """Return the types inside a ClickHouse type such as Tuple(a UInt8, b String), without the names of members."""
     inner = kind[kind.index("(") + 1 : -1]

@@ -1,13 +1,15 @@
-"""Two ways to keep a lease: from a periodic job, and between the steps of blocking work. Both raise StoreError."""
+"""Ways to keep a lease: from a periodic job, during a block, and between blocking steps. All raise StoreError."""
 
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager, suppress
 from typing import Self
 
 import anyio
+from spanhouse_runtime.background import start_task, stop_tasks
+from spanhouse_runtime.periodic import Job
 
 from spanhouse_storage.config import QueryLimits
 from spanhouse_storage.errors import StoreError
@@ -37,6 +39,18 @@ class LeaseKeeper(Lease):
         """Release the lease. If the store fails, the lease expires instead."""
         with suppress(StoreError):
             await self.release()
+
+
+@asynccontextmanager
+async def renewing(lease: LeaseKeeper) -> AsyncIterator[None]:
+    """Keep an acquired lease during a block, and then release it."""
+    job = Job(f"renew the lease {lease.name!r}", lease.keep)
+    renewal = start_task(job.repeat(_RENEWAL_SECONDS, delay=_RENEWAL_SECONDS), job.task)
+    try:
+        yield
+    finally:
+        await stop_tasks(renewal)
+        await lease.step_down()
 
 
 class BlockingLeaseKeeper:

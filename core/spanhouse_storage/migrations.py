@@ -18,6 +18,7 @@ from spanhouse_storage.damage.table_files import require_definitions
 from spanhouse_storage.errors import SchemaError
 from spanhouse_storage.retention import ttl_clauses
 from spanhouse_storage.schema_changes import change_schema, wait_for_table
+from spanhouse_storage.span_key.keys import with_stable_key
 from spanhouse_storage.sql import statements
 from spanhouse_storage.store import Store
 from spanhouse_storage.table_creation import merge_table_changes
@@ -55,6 +56,11 @@ class Migration:
     def checksum(self) -> str:
         """SHA-256 of the SQL script, to detect changes of migrations that were already applied."""
         return hashlib.sha256(self.script.encode()).hexdigest()
+
+    @property
+    def statements(self) -> list[str]:
+        """The statements to run. Released scripts cannot change, so the key of `spans_v2` is corrected here."""
+        return statements(with_stable_key(self.script))
 
 
 def known_migrations() -> list[Migration]:
@@ -102,7 +108,7 @@ def migrate(
     else:
         creation = None if store.is_embedded or shards or not pending else _plan_views(store, selected, pending)
         for migration in pending:
-            for statement in statements(migration.script):
+            for statement in migration.statements:
                 if rewritten := creation.rewrite(statement) if creation else statement:
                     run(rewritten)
             connect_views(store, _existing_views(store, selected))
@@ -119,7 +125,7 @@ def migrate(
 def _create_schema(store: Store, migrations: Sequence[Migration], ttls: Mapping[str, str]) -> None:
     """Apply all migrations as one, which creates each view only once. After an interruption, all are pending again."""
     creation = _plan_views(store, migrations, migrations)
-    steps = [statement for migration in migrations for statement in statements(migration.script)]
+    steps = [statement for migration in migrations for statement in migration.statements]
     if not store.rows(_OTHER_TABLES):
         steps = merge_table_changes(steps, ttls)
     for statement in steps:

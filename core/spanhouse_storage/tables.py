@@ -199,6 +199,9 @@ TABLES = {
     **dict.fromkeys(("otel_metrics_histogram", "otel_metrics_exponential_histogram"), Entry(_DERIVED)),
 }
 
+SPANS_COPY = "spans_v2_copy"
+"""A table that exists only while `span_key` repairs the spans of a server."""
+
 PLACEMENTS = {name: entry.placement for name, entry in TABLES.items()}
 TTLS = {name: entry.ttl for name, entry in TABLES.items() if entry.ttl}
 STATE = {name: entry.copy for name, entry in TABLES.items() if isinstance(entry.copy, State)}

@@ -5,13 +5,15 @@ from __future__ import annotations
 import re
 
 from spanhouse_storage.errors import SchemaError
-from spanhouse_storage.tables import PLACEMENTS, Placement
+from spanhouse_storage.tables import PLACEMENTS, SPANS_COPY, Placement
 
 
 def placement_of(table: str) -> Placement:
     """Return the placement of a table or view. Materialized views run on the shards, unless they are listed."""
     if table in PLACEMENTS:
         return PLACEMENTS[table]
+    if table == SPANS_COPY:
+        return Placement.TRACE
     if table.endswith("_mv"):
         return Placement.DERIVED
     raise SchemaError(f"the table {table} has no placement in a cluster")

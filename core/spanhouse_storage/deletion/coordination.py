@@ -7,18 +7,16 @@ import time
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 
-from spanhouse_runtime.background import start_task, stop_tasks
 from spanhouse_runtime.periodic import Job
 
 from spanhouse_storage.errors import StoreError
-from spanhouse_storage.lease_keepers import LEASE_LIMITS, POLL_SECONDS, LeaseKeeper
+from spanhouse_storage.lease_keepers import LEASE_LIMITS, POLL_SECONDS, LeaseKeeper, renewing
 from spanhouse_storage.pool import QueryPool
 from spanhouse_storage.rows import insert_rows, select_row, select_rows
 from spanhouse_storage.store import Store
 
 FOLLOW_SECONDS = 5.0
-_RENEWAL_SECONDS = 2.0
-_COPYING = "SELECT query_id FROM %s WHERE query_kind = 'Insert' AND position(query, 'important_') > 0"
+_INSERTS = "SELECT query_id FROM %s WHERE query_kind = 'Insert' AND position(query, {table:String}) > 0"
 
 
 async def follow_deletions(store: Store) -> None:
@@ -45,14 +43,20 @@ async def announce_deletion(store: Store, pool: QueryPool) -> None:
 
 async def wait_for_copies(store: Store, pool: QueryPool) -> None:
     """Wait for the running statements of all processes that copy important traces."""
-
-    async def find() -> set[str]:
-        return {row["query_id"] for row in await select_rows(pool, _COPYING % pool.layout.system_table("processes"))}
-
     async with store.hold_writes():
         pass
     if store.layout.is_cluster:  # a statement that begins meanwhile may read a replica that lags
         await asyncio.sleep(FOLLOW_SECONDS)
+    await wait_for_inserts(pool, "important_")
+
+
+async def wait_for_inserts(pool: QueryPool, table: str) -> None:
+    """Wait for the running inserts of all processes that mention a table, or this part of its name."""
+
+    async def find() -> set[str]:
+        rows = await select_rows(pool, _INSERTS % pool.layout.system_table("processes"), {"table": table})
+        return {row["query_id"] for row in rows}
+
     statements = await find()
     while statements:
         await asyncio.sleep(POLL_SECONDS)
@@ -60,7 +64,9 @@ async def wait_for_copies(store: Store, pool: QueryPool) -> None:
 
 
 @asynccontextmanager
-async def only_deletion(store: Store, pool: QueryPool, report: Callable[[str], None]) -> AsyncIterator[None]:
+async def only_deletion(
+    store: Store, pool: QueryPool, report: Callable[[str], None] = lambda _: None
+) -> AsyncIterator[None]:
     """Wait until no other process deletes. Two at a time could both index the remaining spans of a trace."""
     if store.is_embedded:
         yield
@@ -70,10 +76,5 @@ async def only_deletion(store: Store, pool: QueryPool, report: Callable[[str], N
         report("Waiting for the deletion of another process.")
         while not await lease.keep():  # noqa: ASYNC110 - another process
             await asyncio.sleep(POLL_SECONDS)
-    job = Job("renew the lease of the deletion", lease.keep)
-    renewal = start_task(job.repeat(_RENEWAL_SECONDS, delay=_RENEWAL_SECONDS), job.task)
-    try:
+    async with renewing(lease):
         yield
-    finally:
-        await stop_tasks(renewal)
-        await lease.step_down()

@@ -20,7 +20,7 @@ FROM system.tables
 WHERE database IN (currentDatabase(), {{shard_database:String}}) AND engine LIKE '%MergeTree'
 """  # noqa: S608 - a constant
 _SEPARATOR = re.compile(r", (?![^()]*(?:\([^()]*\)[^()]*)*\))")  # a comma outside of parentheses
-_INTERVAL = re.compile(r"toStartOfInterval\((\w+), (.*)\)")
+_INTERVAL = re.compile(r"(?:toDateTime\()?toStartOfInterval\((\w+), (\w+\(\d+\))\)+")
 
 
 @dataclass(frozen=True, slots=True)

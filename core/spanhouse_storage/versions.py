@@ -1,0 +1,21 @@
+"""The versions of ClickHouse that Spanhouse works with."""
+
+from __future__ import annotations
+
+NEWEST_TESTED = (26, 12)
+"""The version of chdb-core in pyproject.toml."""
+
+
+def parse_version(version: str) -> tuple[int, ...]:
+    return tuple(map(int, version.split(".")[:2]))
+
+
+def warning_for_version(version: str) -> str | None:
+    """Return a sentence for operators if no test has seen this version."""
+    if parse_version(version) <= NEWEST_TESTED:
+        return None
+    tested = ".".join(map(str, NEWEST_TESTED))
+    return (
+        f"ClickHouse {version} is newer than {tested}, the newest version that this Spanhouse was tested with. Run "
+        "`spanhouse verify`, and look for a newer Spanhouse."
+    )
