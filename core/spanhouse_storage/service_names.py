@@ -30,7 +30,8 @@ def needs_namespace_sql(is_active: str = "true") -> str:
     Claims also cover a service that has sent no span, and stored names cover `qualify_service_names: always`.
     is_active: SQL for the resources whose stored names count.
     """
-    stored_names = f"SELECT service FROM resources WHERE tenant = {{tenant:String}} AND {is_active}"
+    is_long = "position(service, '/') > 0"  # lets the index of services skip the others
+    stored_names = f"SELECT service FROM resources WHERE tenant = {{tenant:String}} AND {is_long} AND {is_active}"
     return f"""({_NAME} != '' AND {_NAMESPACE} != '' AND NOT startsWith({_NAME}, concat({_NAMESPACE}, '/'))
         AND ({_NAME}, {_NAMESPACE}) NOT IN ({_CLAIMS})
         AND ({_NAME} IN (SELECT name FROM ({_CLAIMS})) OR {LONG_NAME_SQL} IN ({stored_names})))"""
@@ -42,16 +43,23 @@ def service_sql(needs_namespace: str) -> str:
     return f"if({needs_namespace}, {LONG_NAME_SQL}, {name})"
 
 
-# `transform` needs arrays that are not empty.
-_RENAMED = f"""(
-    SELECT (arrayPushBack(groupArray(id), 0), arrayPushBack(groupArray(own), '{UNKNOWN_SERVICE}'))
-    FROM (SELECT id, {service_sql(needs_namespace_sql())} AS own FROM resources
-        WHERE tenant = {{tenant:String}} AND own != service))"""
-SERIES_WITH_SERVICES = f"""(
-    WITH {_RENAMED} AS renamed
-    SELECT * REPLACE (transform(resource_id, renamed.1, renamed.2, service::String) AS service) FROM metric_series
-    WHERE tenant = {{tenant:String}})"""
-"""A replacement for the table `metric_series`, whose column `service` has the names that spans have."""
+def series_with_services_sql(is_active: str = "true") -> str:
+    """Return a replacement for the table `metric_series`, whose column `service` has the names that spans have.
+
+    is_active: SQL that selects rows of both this table and `resources` by `last_seen`.
+    """
+    # `transform` needs arrays that are not empty.
+    renamed = f"""(
+        SELECT (arrayPushBack(groupArray(id), 0), arrayPushBack(groupArray(own), '{UNKNOWN_SERVICE}'))
+        FROM (SELECT id, {service_sql(needs_namespace_sql())} AS own FROM resources
+            WHERE tenant = {{tenant:String}} AND {is_active} AND own != service))"""
+    return f"""(
+        WITH {renamed} AS renamed
+        SELECT * REPLACE (transform(resource_id, renamed.1, renamed.2, service::String) AS service) FROM metric_series
+        WHERE tenant = {{tenant:String}} AND {is_active})"""
+
+
+SERIES_WITH_SERVICES = series_with_services_sql()
 
 
 def find_service(attributes: Mapping[str, str], long_names: Collection[str] = ()) -> str:

@@ -74,5 +74,18 @@ def copy_to_earlier_days(store, days):
         )
 
 
+def add_ended_pods(store, pods):
+    """Repeat the senders and their series as pods that ended 70 days ago, in the same parts as the living ones."""
+    times = "first_seen - toIntervalDay(70) AS first_seen, last_seen - toIntervalDay(70) AS last_seen"
+    for table, ids in (("resources", ["id"]), ("metric_series", ["series", "resource_id"])):
+        new_ids = ", ".join(f"sipHash64({name}, pod) AS {name}" for name in ids)
+        store.command(
+            f"INSERT INTO {table} SELECT * REPLACE ({times}, {new_ids}) FROM {table} ARRAY JOIN range({pods}) AS pod"
+        )
+        store.command(f"SYSTEM START MERGES {table}")
+        store.command(f"OPTIMIZE TABLE {table} FINAL")
+        store.command(f"SYSTEM STOP MERGES {table}")
+
+
 def _is_time(column_type):
     return "Date" in column_type and "Tuple" not in column_type and "Array" not in column_type

@@ -24,7 +24,15 @@ from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 from spanhouse_storage import embedded
 
 from tests.query.service import running_service
-from tests.server.stored_days import DATABASE, QUEUE, SERVICES, copy_to_earlier_days, send_traffic, use_small_granules
+from tests.server.stored_days import (
+    DATABASE,
+    QUEUE,
+    SERVICES,
+    add_ended_pods,
+    copy_to_earlier_days,
+    send_traffic,
+    use_small_granules,
+)
 from tests.support.clock import NOW, Clock, using_clock
 from tests.support.native import require_native
 from tests.support.page_requests import page_requests
@@ -49,7 +57,7 @@ READS_OF_HISTORY = (
     r"rules.*: .* AS is_explicit FROM resources ",
     # Insights compare three weeks of hourly rollups.
     r"Insights: .* FROM (red_1h|metric_series) ",
-    # The catalogue of metrics includes series that have ended.
+    # Series that have ended are read up to a month, because that is the size of their partitions.
     r"(Metrics|Instances|rollup of metrics|rules.*): .* FROM metric_series ",
 )
 
@@ -98,7 +106,7 @@ def create_jobs(store, monitors):
     }
 
 
-def measure(store, folder, days, clock, rows_read):
+def measure(store, folder, add_history, clock, rows_read):
     """Return the rows that each job and page reads after new data, by its name and statement."""
     clock.now = NOW
     use_small_granules(store)
@@ -111,7 +119,7 @@ def measure(store, folder, days, clock, rows_read):
         trace_id = send_traffic(service, NOW - 32 * MINUTE_NS)
         for name in ("rollup of edges", "rollup of metrics", "important traces"):
             work[name]()
-        copy_to_earlier_days(store, days)
+        add_history(store)
 
         def load(urls):
             for url in urls:
@@ -138,8 +146,22 @@ def test_pages_and_jobs_do_not_read_more_from_a_longer_history(embedded_stores, 
     counts = {}
     for days in (3, 30):
         with embedded_stores.open(tmp_path / str(days)) as store:
-            counts[days] = measure(store, tmp_path, days, clock, rows_read)
+            counts[days] = measure(store, tmp_path, partial(copy_to_earlier_days, days=days), clock, rows_read)
 
     growth = {key: rows for key, rows in (counts[30] - counts[3]).items() if rows > TOLERATED_ROWS}
     assert {key: rows for key, rows in growth.items() if not re.match("|".join(READS_OF_HISTORY), key)} == {}
     assert growth, "the reads of the history show that the rows are counted"
+
+
+def test_rules_overview_and_list_of_metrics_skip_the_pods_of_earlier_months(
+    embedded_stores, tmp_path, clock, rows_read
+):
+    require_native()
+    counts = {}
+    for pods in (100, 3000):
+        with embedded_stores.open(tmp_path / str(pods)) as store:
+            counts[pods] = measure(store, tmp_path, partial(add_ended_pods, pods=pods), clock, rows_read)
+
+    growth = {key: rows for key, rows in (counts[3000] - counts[100]).items() if rows > TOLERATED_ROWS}
+    assert {key: rows for key, rows in growth.items() if key.startswith(("rules", "Overview", "Metrics"))} == {}
+    assert growth, "other pages read all resources, which shows that the rows are counted"

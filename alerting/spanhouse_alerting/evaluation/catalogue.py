@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from functools import partial
 
 from spanhouse_query.interface.metric_sources import (
+    ALL_METRICS,
     HAS_POINTS,
     RESERVED_NAMES,
     SEEN_TABLES,
@@ -33,23 +34,24 @@ _MAX_VERSION_ROWS = 50_000
 _ACTIVE_SPANS = 5 * MINUTE_MS
 # Ids are hashes, so their sum changes when a series appears or disappears, but not with each point.
 _SERIES_VERSION = f"""
-SELECT count() AS rows, sumDistinct(series) AS of_all,
-    sumDistinctIf(series, {HAS_POINTS}) AS of_recent
-FROM (SELECT * FROM metric_series WHERE tenant = {{tenant:String}} LIMIT {_MAX_VERSION_ROWS})
+SELECT count() AS rows, sumDistinct(series) AS of_recent,
+    (SELECT sum(cityHash64(metric, type, unit, temporality, monotonic)) FROM {ALL_METRICS}) AS of_all
+FROM (SELECT series FROM metric_series WHERE tenant = {{tenant:String}} AND {HAS_POINTS} LIMIT {_MAX_VERSION_ROWS})
 """
 
 
 @dataclass(frozen=True, slots=True)
 class SeriesVersion:
-    """A value that changes with the set of all series, and of those with points after `start`; None if unknown."""
+    """A value that changes with the set of metrics, and of the series with points after `start`; None if unknown."""
 
     value: Hashable
     start: int
 
 
 class Catalogue:
-    """The metrics of a tenant. parts, series: the received metrics, and their number of series, by Prometheus name.
+    """The metrics of a tenant.
 
+    parts, series: the received metrics, and their number of recent series, by Prometheus name.
     ends: for spans and log records, a time that none is later than, in unix milliseconds; 0 if there are none.
     roles: None if there are no spans. mesh_names: the names of sidecars and of their workloads.
     """

@@ -17,6 +17,7 @@ _MASKED = f"SELECT DISTINCT table, partition_id FROM %s WHERE {_OF_TABLES} AND a
 _REPLACED = (
     "SELECT table, name FROM system.parts WHERE database = currentDatabase() AND _state IN ('Outdated', 'Deleting')"
 )
+_PROJECTIONS = {"resources": "by_time", "metric_series": "by_metric"}
 _POLL_SECONDS = 0.25
 _MAX_SECONDS = 600.0
 
@@ -29,6 +30,8 @@ async def rewrite_parts(mutations: Mutations, tables: Collection[str], report: C
     for number, row in enumerate(rows, 1):
         report(f"Rewriting files, {number} of {len(rows)}: the table {row['table']}, partition {row['partition_id']}.")
         await mutations.rewrite(row["table"], row["partition_id"])
+    for table in {row["table"] for row in rows} & _PROJECTIONS.keys():  # hiding rows has dropped them
+        await mutations.restore_projection(table, _PROJECTIONS[table])
 
 
 async def remove_replaced_parts(pool: QueryPool, tables: Collection[str]) -> None:

@@ -77,6 +77,9 @@ class Mutations:
     async def rewrite(self, table: str, partition: str) -> None:
         await self._run("ALTER TABLE", table, f"APPLY DELETED MASK {_in(partition)}")
 
+    async def restore_projection(self, table: str, projection: str) -> None:
+        await self._run("ALTER TABLE", table, f"MATERIALIZE PROJECTION {projection}")
+
     async def wait_for_replicas(self, table: str) -> None:
         if not await self.pool.wait_for_replicas(table, _REPLICA_SECONDS):
             raise StoreUnavailable(f"a replica of the table {table} lags; see `system.replication_queue`")

@@ -11,6 +11,7 @@ from spanhouse_storage.span_columns import ENVIRONMENT_KEYS
 
 from spanhouse_query.filters.formatting import format_value
 from spanhouse_query.http_api.endpoint import RequestContext
+from spanhouse_query.metrics.clickhouse.recent_series import ALL_METRICS
 from spanhouse_query.metrics.queries.evaluation import MAX_POINTS, MetricQuery
 from spanhouse_query.metrics.queries.grouping import parse_grouping
 from spanhouse_query.metrics.queries.metric_lookup import QueriedMetric
@@ -44,12 +45,11 @@ _SOURCES = {
         "rabbitmq", "rabbitmq.queue.name", "rabbitmq.vhost.name", 'rabbitmq.queue.name exists and state = "ready"'
     ),
 }
-_METRICS_SQL = """
+_METRICS_SQL = f"""
 SELECT DISTINCT metric, type::String AS metric_type, unit
-FROM metric_series
-WHERE tenant = {tenant:String} AND metric IN {metrics:Array(String)}
-    AND type IN ('gauge', 'sum') AND NOT monotonic AND temporality != 'delta'
-ORDER BY indexOf({metrics:Array(String)}, metric), metric_type, unit
+FROM {ALL_METRICS}
+WHERE metric IN {{metrics:Array(String)}} AND type IN ('gauge', 'sum') AND NOT monotonic AND temporality != 'delta'
+ORDER BY indexOf({{metrics:Array(String)}}, metric), metric_type, unit
 """
 
 

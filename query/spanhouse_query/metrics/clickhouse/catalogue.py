@@ -7,40 +7,45 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from spanhouse_query.metrics.clickhouse.recent_series import HAS_POINTS
+from spanhouse_runtime.units import DAY_MS, MILLISECOND_NS
+
+from spanhouse_query.metrics.clickhouse.recent_series import ALL_METRICS, HAS_POINTS
 from spanhouse_query.metrics.series.metric import CatalogueEntry, Metric
 from spanhouse_query.metrics.series.prometheus_names import prometheus_name
 from spanhouse_query.metrics.series.source import PointPart
 from spanhouse_query.store_access.reader import Reader
 
-_CATALOGUE = """
+_CATALOGUE = f"""
 SELECT
     metric,
     type::String AS metric_type,
     unit,
     temporality::String AS metric_temporality,
     monotonic,
-    anyLast(description) AS shown_description,
-    uniqExact(series) AS series_count,
-    toUnixTimestamp64Milli(min(first_seen)) AS first,
-    toUnixTimestamp64Milli(max(last_seen)) AS last
-FROM metric_series
-WHERE tenant = {tenant:String}%s
-GROUP BY metric, type, unit, temporality, monotonic
+    latest_description,
+    series_count,
+    toUnixTimestamp64Milli(since) AS first,
+    toUnixTimestamp64Milli(until) AS last
+FROM {ALL_METRICS} AS known
+LEFT JOIN
+(
+    SELECT metric, type, unit, temporality, monotonic, uniqExact(series) AS series_count
+    FROM metric_series WHERE tenant = {{tenant:String}} AND {HAS_POINTS} AND %(has_name)s
+    GROUP BY metric, type, unit, temporality, monotonic
+) AS recent USING (metric, type, unit, temporality, monotonic)
+WHERE %(has_name)s
 ORDER BY metric, metric_type, unit
 """
 _VERSIONS = f"""
 SELECT metric, type AS metric_type, unit, temporality AS metric_temporality, monotonic, sumDistinct(series) AS version
 FROM metric_series
-WHERE tenant = {{tenant:String}} AND {HAS_POINTS}%s
+WHERE tenant = {{tenant:String}} AND {HAS_POINTS} AND %(has_name)s
 GROUP BY ALL
 """
 # Translation replaces separators, moves these words and adds suffixes. So without the separators and the words, the
 # stored name of a metric is the beginning of each of its names in PromQL.
 _CHANGED_BY_TRANSLATION = "[^a-zA-Z0-9]|total|ratio"
-_MAY_HAVE_NAME = (
-    f" AND position({{stems:String}}, ' ' || replaceRegexpAll(metric, '{_CHANGED_BY_TRANSLATION}', '')) > 0"
-)
+_MAY_HAVE_NAME = f"position({{stems:String}}, ' ' || replaceRegexpAll(metric, '{_CHANGED_BY_TRANSLATION}', '')) > 0"
 _MAX_STEMS_LENGTH = 10_000
 
 # The suffix that PromQL adds to the metric name for each part of a data point.
@@ -70,7 +75,8 @@ class NamedPart:
 
 async def read_catalogue(reader: Reader, names: Collection[str] | None = None) -> list[CatalogueEntry]:
     """Return the metrics, sorted by name. names: if given, metrics with other names in PromQL may be left out."""
-    return [_entry(row) for row in await _read_rows(reader, _CATALOGUE, names)]
+    yesterday = max(0, reader.now // MILLISECOND_NS - DAY_MS)
+    return [_entry(row) for row in await _read_rows(reader, _CATALOGUE, names, points_from=yesterday)]
 
 
 async def read_versions(reader: Reader, names: Collection[str] | None, points_from: int) -> dict[Metric, int]:
@@ -109,8 +115,8 @@ async def _read_rows(
     """Run a query with a condition that selects the metrics with these names in PromQL, and possibly others."""
     stems = "".join(f" {re.sub(_CHANGED_BY_TRANSLATION, '', name)}" for name in names or ())
     if names is None or TARGET_INFO.name in names or len(stems) > _MAX_STEMS_LENGTH:
-        return await reader.rows(sql % "", parameters)
-    return await reader.rows(sql % _MAY_HAVE_NAME, parameters, stems=stems)
+        return await reader.rows(sql % {"has_name": "true"}, parameters)
+    return await reader.rows(sql % {"has_name": _MAY_HAVE_NAME}, parameters, stems=stems)
 
 
 def _entry(row: Mapping[str, Any]) -> CatalogueEntry:
@@ -118,7 +124,7 @@ def _entry(row: Mapping[str, Any]) -> CatalogueEntry:
     return CatalogueEntry(
         metric=metric,
         prometheus=prometheus_name(metric),
-        description=row["shown_description"],
+        description=row["latest_description"],
         series=row["series_count"],
         first_seen=row["first"],
         last_seen=row["last"],

@@ -1,4 +1,4 @@
-"""The condition that leaves out the series that have ended before a query begins."""
+"""Ways to read the table `metric_series` without the series that have ended, which grow with the history."""
 
 from __future__ import annotations
 
@@ -13,6 +13,13 @@ MAX_CLOCK_SKEW = HOUR_MS
 HAS_POINTS = f"""last_point >= fromUnixTimestamp64Milli({{points_from:Int64}}, 'UTC')
     AND last_seen >= fromUnixTimestamp64Milli({{points_from:Int64}} - {MAX_CLOCK_SKEW}, 'UTC')"""
 """For `metric_series`. The second part selects partitions."""
+
+ALL_METRICS = """(
+    SELECT metric, type, unit, temporality, monotonic,
+        min(first_seen) AS since, max(last_seen) AS until, argMax(description, last_seen) AS latest_description
+    FROM metric_series WHERE tenant = {tenant:String}
+    GROUP BY metric, type, unit, temporality, monotonic)"""
+"""The metrics that a tenant has ever sent. With exactly these aggregates, it reads the projection `by_metric`."""
 
 
 def points_from(reader: Reader, start: int) -> int:

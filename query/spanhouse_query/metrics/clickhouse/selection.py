@@ -71,7 +71,7 @@ async def select_series(
 
     candidates: list[CandidateSeries] = []
     for group, ids in matches.series_ids:
-        stored_series = await read_stored_series(reader, ids.ids.tolist())
+        stored_series = await read_stored_series(reader, ids.ids.tolist(), search.points_from)
         if len(stored_series) != len(ids.ids):  # a replica that lags may have answered
             is_cacheable = False
         candidates += await to_thread.run_sync(_candidates, group, stored_series, selector, identities, named)

@@ -12,6 +12,7 @@ from spanhouse_storage import Store
 from spanhouse_storage.metric_units import UNTRANSLATED
 
 from spanhouse_query.metrics.clickhouse.catalogue import NamedPart, metric_of
+from spanhouse_query.metrics.clickhouse.recent_series import HAS_POINTS
 from spanhouse_query.metrics.identity.target_labels import replica_labels, target_labels
 from spanhouse_query.metrics.series.labels import METRIC_NAME, Identity, identity
 from spanhouse_query.metrics.series.metric import Metric
@@ -23,7 +24,8 @@ _CACHE_SIZE = 200_000
 """Series of all tenants, about 1 kB each."""
 _BATCH_SIZE = 5_000
 
-_SERIES = """
+_IS_SELECTED = f"tenant = {{tenant:String}} AND series IN {{ids:Array(UInt64)}} AND {HAS_POINTS}"
+_SERIES = f"""
 SELECT
     metric,
     type::String AS metric_type,
@@ -47,10 +49,14 @@ FROM
         any(attributes) AS attributes,
         any(resource_id) AS resource_id
     FROM metric_series
-    WHERE tenant = {tenant:String} AND series IN {ids:Array(UInt64)}
+    WHERE {_IS_SELECTED}
     GROUP BY metric, series
 ) AS s
-ANY LEFT JOIN (SELECT id, attributes FROM resources WHERE tenant = {tenant:String}) AS r ON r.id = s.resource_id
+ANY LEFT JOIN
+(
+    SELECT id, attributes FROM resources
+    WHERE tenant = {{tenant:String}} AND id IN (SELECT resource_id FROM metric_series WHERE {_IS_SELECTED})
+) AS r ON r.id = s.resource_id
 """
 
 
@@ -116,13 +122,16 @@ class StoredSeries:
 _caches: WeakKeyDictionary[Store, dict[tuple[str, int], StoredSeries]] = WeakKeyDictionary()
 
 
-async def read_stored_series(reader: Reader, ids: Sequence[int]) -> list[StoredSeries]:
-    """Return the stored series with these IDs, in the same order. Deleted series are left out."""
+async def read_stored_series(reader: Reader, ids: Sequence[int], points_from: int = 0) -> list[StoredSeries]:
+    """Return the stored series with these IDs, in the same order. Deleted series are left out.
+
+    points_from: unix milliseconds since which all of them have points.
+    """
     cache, tenant = _caches.setdefault(reader.store, {}), reader.tenant
     series = {series_id: cached for series_id in ids if (cached := cache.get((tenant, series_id)))}
     missing = [series_id for series_id in ids if series_id not in series]
     for first in range(0, len(missing), _BATCH_SIZE):
-        rows = await reader.rows(_SERIES, ids=missing[first : first + _BATCH_SIZE])
+        rows = await reader.rows(_SERIES, ids=missing[first : first + _BATCH_SIZE], points_from=points_from)
         batch = await to_thread.run_sync(_parse_rows, rows)
         series |= {s.id: s for s in batch}
         if len(cache) + len(batch) > _CACHE_SIZE:

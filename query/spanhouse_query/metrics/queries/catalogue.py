@@ -10,12 +10,13 @@ from typing import Any, Literal
 import orjson
 from pydantic import BaseModel, Field
 from spanhouse_runtime.units import MILLISECOND_NS
+from spanhouse_storage.service_names import series_with_services_sql
 
 from spanhouse_query.http_api.cursor import hash_parameters
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.http_api.problems import invalid_parameter
-from spanhouse_query.metrics.identity.services import series_table
+from spanhouse_query.metrics.clickhouse.recent_series import ALL_METRICS
 from spanhouse_query.metrics.queries.metric_lookup import TYPE_COLUMNS, TYPE_GROUP
 from spanhouse_query.metrics.series import MetricType
 from spanhouse_query.store_access.reader import Meta
@@ -65,6 +66,8 @@ class CatalogueAnswer(BaseModel):
     meta: Meta
 
 
+_IS_ACTIVE = "last_seen >= fromUnixTimestamp64Milli({from:Int64}, 'UTC')"
+_HAS_NAME = "({name:String} = '' OR positionCaseInsensitiveUTF8(metric, {name:String}) > 0)"
 CATALOGUE_SQL = f"""
 WITH (
     SELECT mapFromArrays(groupArray(metric::String), groupArray(arraySlice(services, 1, 100)))
@@ -73,25 +76,26 @@ WITH (
 known AS
 (
     SELECT
-        metric, unit, {TYPE_COLUMNS},
-        argMax(description, last_seen) AS shown_description,
+        metric, unit, {TYPE_GROUP} AS type_group, {TYPE_COLUMNS},
+        argMax(latest_description, until) AS shown_description,
         arraySort(groupUniqArray(temporality::String)) AS temporalities,
-        arraySort(groupUniqArrayIf(100)(service, in_range)) AS services,
-        uniqExactIf(service, in_range) AS services_total,
-        uniqExactIf(series, in_range) AS series_total,
-        toUnixTimestamp64Milli(min(first_seen)) AS first,
-        toUnixTimestamp64Milli(max(last_seen)) AS last
-    FROM
-    (
-        SELECT *,
-            last_seen >= fromUnixTimestamp64Milli({{from:Int64}}, 'UTC')
-            AND first_seen < fromUnixTimestamp64Milli({{to:Int64}}, 'UTC')
-            AND ({{service:String}} = '' OR service = {{service:String}}) AS in_range
-        FROM %s
-        WHERE tenant = {{tenant:String}}
-            AND ({{name:String}} = '' OR positionCaseInsensitiveUTF8(metric, {{name:String}}) > 0)
-    )
-    GROUP BY metric, unit, {TYPE_GROUP}
+        toUnixTimestamp64Milli(min(since)) AS first,
+        toUnixTimestamp64Milli(max(until)) AS last
+    FROM {ALL_METRICS}
+    WHERE {_HAS_NAME}
+    GROUP BY metric, unit, type_group
+),
+in_range AS
+(
+    SELECT
+        metric, unit, {TYPE_GROUP} AS type_group,
+        arraySort(groupUniqArray(100)(service)) AS services,
+        uniqExact(service) AS services_total,
+        uniqExact(series) AS series_total
+    FROM {series_with_services_sql(_IS_ACTIVE)}
+    WHERE first_seen < fromUnixTimestamp64Milli({{to:Int64}}, 'UTC') AND {_HAS_NAME}
+        AND ({{service:String}} = '' OR service = {{service:String}})
+    GROUP BY metric, unit, type_group
 )
 SELECT *, count() OVER () AS total, limits[metric] AS limited_services, mapContains(limits, metric) AS is_full
 FROM
@@ -104,6 +108,7 @@ FROM
     FROM known
     WINDOW same_name AS (PARTITION BY metric)
 ) AS named
+INNER JOIN in_range USING (metric, unit, type_group)
 LEFT JOIN
 (
     SELECT metric, sum(points) AS refused
@@ -113,7 +118,7 @@ LEFT JOIN
         AND hour < fromUnixTimestamp64Milli({{to:Int64}}, 'UTC')
     GROUP BY metric
 ) AS left_out USING metric
-WHERE series_total > 0 AND ({{type:String}} = '' OR metric_type = {{type:String}})
+WHERE {{type:String}} = '' OR metric_type = {{type:String}}
 ORDER BY metric, metric_type, unit, is_monotonic
 LIMIT {{limit:UInt32}} OFFSET {{offset:UInt32}}
 """
@@ -124,7 +129,7 @@ async def metrics_catalogue(context: RequestContext, parameters: CatalogueParame
     filters = parameters.model_dump(include={"name", "type", "service", "limit"})
     time_range, offset = decode_cursor(parameters.cursor, filters) or (parameters.range, 0)
     rows = await context.reader.rows(
-        CATALOGUE_SQL % await series_table(context.reader),
+        CATALOGUE_SQL,
         {
             "from": max(0, time_range.start // MILLISECOND_NS),
             "to": time_range.end // MILLISECOND_NS,

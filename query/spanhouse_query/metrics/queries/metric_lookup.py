@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from spanhouse_storage.metric_units import REMOTE_WRITE
 
 from spanhouse_query.http_api.problems import Problem, invalid_parameter, not_found
+from spanhouse_query.metrics.clickhouse.recent_series import ALL_METRICS
 from spanhouse_query.metrics.series import MetricType
 from spanhouse_query.metrics.series.metric import COUNTER_SUFFIXES
 from spanhouse_query.store_access.reader import Reader
@@ -28,13 +29,13 @@ SELECT
     {TYPE_COLUMNS},
     unit,
     arraySort(groupUniqArray(temporality::String)) AS temporalities,
-    anyLast(description) AS shown_description
-FROM metric_series
-WHERE tenant = {{tenant:String}} AND metric = {{metric:String}}
+    argMax(latest_description, until) AS shown_description
+FROM {ALL_METRICS}
+WHERE metric = {{metric:String}}
 GROUP BY {TYPE_GROUP}, unit
 ORDER BY metric_type, unit, is_monotonic
 """
-_NAMES = "SELECT DISTINCT metric FROM metric_series WHERE tenant = {tenant:String} LIMIT {limit:UInt32}"
+_NAMES = f"SELECT DISTINCT metric FROM {ALL_METRICS} LIMIT {{limit:UInt32}}"
 
 
 @dataclass(frozen=True, slots=True)

@@ -38,8 +38,8 @@ class Metric:
 class CatalogueEntry:
     """A metric in the catalogue of a tenant.
 
-    prometheus: name of the metric in PromQL. series: number of series. first_seen, last_seen: when the first and the
-    last data point arrived, in unix milliseconds.
+    prometheus: name of the metric in PromQL. series: number of series with points in the last day.
+    first_seen, last_seen: when the first and the last data point arrived, in unix milliseconds.
     """
 
     metric: Metric
