@@ -16,12 +16,20 @@ import clickhouse_connect
 from clickhouse_connect.driver.client import Client
 from clickhouse_connect.driver.exceptions import ClickHouseError
 
+from spanhouse_storage.client_settings import (
+    EMBEDDED_SETTINGS,
+    LOAD_SETTINGS,
+    MEMORY_SAVING_SETTINGS,
+    PREFERRED_SETTINGS,
+    REQUIRED_SETTINGS,
+)
 from spanhouse_storage.cluster.layout import SINGLE_SERVER
 from spanhouse_storage.config import EmbeddedConfig
 from spanhouse_storage.deduplication import forget_missing_parts, sync_logs
-from spanhouse_storage.engine import CLIENT_SETTINGS, COMBINED_INDEXES, LOAD_SETTINGS, OTLP_PROTO, Settings, Signal
+from spanhouse_storage.engine import OTLP_PROTO, Settings, Signal
 from spanhouse_storage.engine_import import CONFIG_FILE, import_chdb, neutral_directory
 from spanhouse_storage.errors import StoreError, StoreUnavailable
+from spanhouse_storage.kill import ignore_idle_kills
 from spanhouse_storage.spare_space import SpareSpace
 from spanhouse_storage.sql import literal, settings_clause
 from spanhouse_storage.start_errors import explaining_failure
@@ -33,18 +41,8 @@ SNAPSHOT = Path("shadow/backup")
 # `FROM INFILE` takes a glob pattern without escapes, and chDB treats the text after a question mark as options.
 _RESERVED_IN_PATHS = "{}*?"
 
-_SETTINGS: Settings = {
-    **CLIENT_SETTINGS,
-    COMBINED_INDEXES: 0,
-    # By default, a query gets a second thread only if the engine has 2 GiB of free memory. It has less here.
-    "max_threads_min_free_memory_per_thread": 0,
-    # The compiler costs CPU time and memory, and large queries are as fast without it.
-    "compile_expressions": 0,
-    "compile_aggregate_expressions": 0,
-    "compile_sort_description": 0,
-}
+_SETTINGS: Settings = {**REQUIRED_SETTINGS, **PREFERRED_SETTINGS, **EMBEDDED_SETTINGS}
 _MEMORY_SAVING_OPTIONS = {"config-file": str(CONFIG_FILE.with_stem("config-small")), "memory_worker_period_ms": "100"}
-_MEMORY_SAVING_SETTINGS: Settings = {"max_block_size": 8192}
 
 
 class EmbeddedEngine:
@@ -99,7 +97,7 @@ class EmbeddedEngine:
                 raise StoreUnavailable("the store is closed")
             # The blocks of a segment must not depend on the memory, or a repeated insert would store them twice.
             if self._saves_memory and not LOAD_SETTINGS.keys() <= (settings or {}).keys():
-                settings = {**_MEMORY_SAVING_SETTINGS, **(settings or {})}
+                settings = {**MEMORY_SAVING_SETTINGS, **(settings or {})}
             client = self._connect(settings) if self._clients else self._start(settings)
             self._clients.append(client)
         return client
@@ -115,15 +113,24 @@ class EmbeddedEngine:
                 interface="chdb",
                 path=str(self._path),
                 chdb_options=self._options,
-                settings={**_SETTINGS, **(settings or {})},
             )
+            for name, value in {**_SETTINGS, **(settings or {})}.items():
+                if (default := client.server_settings.get(name)) is None or default.value != str(value):
+                    client.set_client_setting(name, value)  # takes a statement
         except (ClickHouseError, RuntimeError) as error:
             raise StoreError(f"cannot open the embedded engine in {self._path}: {error}") from error
 
         fix_row_counts(client)
         fix_failed_queries(client)
         _count_writes(client)
+        ignore_idle_kills(client)
         return client
+
+    def fit(self, settings: Settings) -> Settings:
+        return settings
+
+    def require(self, settings: Settings) -> None:
+        """Do nothing, because the embedded engine has no constraints."""
 
     def protobuf(self, message: str) -> Settings:
         # With the schema as text, the engine would leave a copy in the working directory.

@@ -38,41 +38,6 @@ TRACES = Signal("traces", "Frame", "otlp_traces_in", has_two_span_tables=True)
 METRICS = Signal("metrics", "MetricsFrame", "otlp_metrics_in", has_series_limits=True)
 LOGS = Signal("logs", "LogsFrame", "otlp_logs_in")
 
-CLIENT_SETTINGS: Settings = {
-    # Statements can contain megabytes of matched calls.
-    "max_query_size": 1 << 28,
-    # After a query with two filters, the cache can make other queries skip granules that match the first filter.
-    "use_query_condition_cache": 0,
-    # Otherwise `toStartOfDay(hour) >= …` becomes a condition on `hour`, for which the primary key is not used.
-    "optimize_time_filter_with_preimage": 0,
-}
-# Clients turn this off if their engine has it (25.12 and newer). For some conditions with OR, it skips matching rows.
-COMBINED_INDEXES = "use_skip_indexes_for_disjunctions"
-
-# For clients that insert segments. Do not change them: deduplication compares inserts block by block (docs/adr/0001),
-# so a repeated insert must create the same blocks, and a segment must always be a single block.
-LOAD_SETTINGS: Settings = {
-    "async_insert": 0,
-    "insert_deduplicate": 1,
-    "deduplicate_blocks_in_dependent_materialized_views": 1,
-    "input_format_protobuf_oneof_presence": 1,
-    # Otherwise values of a resource are computed again for each of its spans: 7.6 instead of 2.9 µs of CPU per span.
-    "query_plan_merge_expressions": 0,
-    # Does not improve the views, but takes an eighth of the fixed cost of an insert.
-    "optimize_and_compare_chain": 0,
-    # Blocks have few rows with equal keys, which are left to merges.
-    "optimize_on_insert": 0,
-    # Merges create these indexes. Until then, searches read the new parts completely.
-    "exclude_materialize_skip_indexes_on_insert": "attribute_keys,attribute_values,trace_ids,words",
-    "max_insert_block_size": 1_048_576,
-    "min_insert_block_size_rows": 1_048_576,
-    "min_insert_block_size_bytes": 1 << 30,
-    "max_insert_threads": 1,
-    "max_threads": 1,
-}
-# The index `attribute_values` adds 0.14 µs to the insert of a span, and halves the cost of a search without a match.
-SPAN_LOAD_SETTINGS: Settings = {"exclude_materialize_skip_indexes_on_insert": "attribute_keys"}
-
 
 class Engine(Protocol):
     """Interface of a ClickHouse engine, either embedded in this process or on a server."""
@@ -81,6 +46,12 @@ class Engine(Protocol):
 
     def client(self, settings: Settings | None = None) -> Client:
         """Open a ClickHouse client, which can run one statement at a time. settings: apply to all its statements."""
+
+    def fit(self, settings: Settings) -> Settings:
+        """Return the settings of a statement, with limits and hints that the engine allows its user."""
+
+    def require(self, settings: Settings) -> None:
+        """Raise StoreError, which names the settings, unless the engine allows its user all of them."""
 
     def protobuf(self, message: str) -> Settings:
         """Return the settings for the format `Protobuf`. message: name of the protobuf message in otlp.proto."""

@@ -22,6 +22,7 @@ from spanhouse_storage.cluster.layout import SINGLE_SERVER, Layout
 from spanhouse_storage.cluster.placement import reads_shards
 from spanhouse_storage.cluster.replicas import wait_for_replicas
 from spanhouse_storage.config import QueryLimits
+from spanhouse_storage.engine import Settings
 from spanhouse_storage.errors import (
     ColdQueryTimeout,
     PartUnreadable,
@@ -33,6 +34,7 @@ from spanhouse_storage.errors import (
 )
 from spanhouse_storage.gate import Gate
 from spanhouse_storage.hangup import Hangup
+from spanhouse_storage.span_key.keys import KeyState
 from spanhouse_storage.span_source import SpanSource
 from spanhouse_storage.spare_space import SpareSpace
 from spanhouse_storage.sql import settings_clause, split_long_arrays
@@ -86,6 +88,8 @@ class QueryPool:
     size: greatest number of clients, which are opened when they are needed. limits: default limits of queries.
     gate: where all statements may have to wait. write_gate: where those that write wait before.
     span_source: shared by the pools of a store. spare_space: returns that of the current engine.
+    fit_settings: keeps the settings of a statement within what the engine allows its user.
+    span_key: returns the state of the current engine.
     on_damage: gets the names of the parts that a statement could not read.
     """
 
@@ -100,10 +104,14 @@ class QueryPool:
         write_gate: Gate | None = None,
         span_source: SpanSource | None = None,
         spare_space: Callable[[], SpareSpace | None] = lambda: None,
+        span_key: Callable[[], KeyState] = KeyState,
         on_damage: Callable[[list[str]], None] = lambda _: None,
         has_cold_storage: Callable[[], bool] = lambda: False,
+        fit_settings: Callable[[Settings], Settings] = lambda settings: settings,
     ) -> None:
+        self._fit_settings = fit_settings
         self._has_cold_storage = has_cold_storage
+        self._span_key = span_key
         self._on_damage = on_damage
         self._spare_space = spare_space
         self._gate, self._write_gate = gate or Gate(), write_gate or Gate()
@@ -154,7 +162,7 @@ class QueryPool:
             span_sql = self._choose_span_source(client, sql, limit_settings)
             tenant_filter = self._tenant_filter.settings(client, span_sql, tenant)
             current_sql, replica_settings = from_current_replica(span_sql, self.layout)
-            all_settings = {**limit_settings, **(settings or {}), **tenant_filter}
+            all_settings = self._combine(limit_settings, settings, sql) | tenant_filter
             all_settings |= {**replica_settings, **self.layout.read_settings}
             sql_text, sql_parameters = split_long_arrays(current_sql, parameters or {})
             result = client.query(sql_text, parameters=sql_parameters, settings=all_settings)
@@ -179,7 +187,7 @@ class QueryPool:
         def run(client: Client, limit_settings: dict[str, Any]) -> bytes:
             span_sql = self._choose_span_source(client, sql, limit_settings)
             tenant_filter = self._tenant_filter.settings(client, span_sql, tenant)
-            clause = settings_clause({**limit_settings, **(settings or {}), **tenant_filter})
+            clause = settings_clause(self._combine(limit_settings, settings, sql) | tenant_filter)
             sql_text, sql_parameters = split_long_arrays(span_sql, parameters or {})
             return client.raw_query(f"{sql_text}\n{clause}", sql_parameters, dict(self.layout.read_settings), output)
 
@@ -197,16 +205,16 @@ class QueryPool:
 
         def run(client: Client, limit_settings: dict[str, Any]) -> None:
             # As an argument of `command`, each setting would need two more statements, which take 11 ms.
-            clause = settings_clause({**limit_settings, **(settings or {})})
+            clause = settings_clause(self._combine(limit_settings, settings, sql))
             sql_text, sql_parameters = split_long_arrays(sql, parameters or {})
             client.command(f"{sql_text}\n{clause}", parameters=sql_parameters)
 
         async with self._write_gate.enter():
             await self._write(run, limits)
 
-    async def command(self, sql: str) -> None:
-        """Run a statement that takes neither parameters nor settings, such as SYSTEM."""
-        await self._run(lambda client, _: client.command(sql), None)
+    async def command(self, sql: str) -> object:
+        """Run a statement that takes neither parameters nor settings, such as SYSTEM, and return its value if any."""
+        return await self._run(lambda client, _: client.command(sql), None)
 
     async def insert(
         self,
@@ -229,7 +237,7 @@ class QueryPool:
         """
 
         def run(client: Client, limit_settings: dict[str, Any]) -> None:
-            all_settings = {**limit_settings, **(settings or {})}
+            all_settings = self._combine(limit_settings, settings)
             if token:
                 all_settings["insert_deduplication_token"] = token
             client.raw_insert(table, columns or None, rows, all_settings, fmt="Native")
@@ -274,8 +282,12 @@ class QueryPool:
             with suppress(ClickHouseError):
                 client.close()
 
+    def _combine(self, limit_settings: Settings, settings: Settings | None, sql: str = "") -> dict[str, Any]:
+        return dict(self._fit_settings({**limit_settings, **(settings or {}), **self._span_key().settings_for(sql)}))
+
     def _choose_span_source(self, client: Client, sql: str, limit_settings: dict[str, Any]) -> str:
-        return self._span_source.apply(client, sql, self.layout, {**limit_settings, **self.layout.read_settings})
+        settings = self._combine(limit_settings, self.layout.read_settings)
+        return self._span_source.apply(client, sql, self.layout, settings)
 
     async def _read(self, sql: str, parameters: Mapping[str, Any]) -> list[dict[str, Any]]:
         return (await self.rows(sql, parameters)).rows

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import logging
 import math
 import socket
+import threading
 import warnings
 import zlib
 from collections.abc import Generator
@@ -18,21 +20,23 @@ from clickhouse_connect.driver.exceptions import ClickHouseError
 from clickhouse_connect.driver.httputil import get_pool_manager_options
 from urllib3 import PoolManager
 
+from spanhouse_storage.client_settings import STATEMENT_SETTINGS, workarounds
 from spanhouse_storage.cluster.layout import RESPONDING_SERVERS, Layout, read_layout
 from spanhouse_storage.cluster.watchdog import Watchdog
 from spanhouse_storage.config import QueryLimits, ServerConfig
-from spanhouse_storage.engine import CLIENT_SETTINGS, COMBINED_INDEXES, OTLP_PROTO, Settings, Signal
+from spanhouse_storage.engine import OTLP_PROTO, Settings, Signal
 from spanhouse_storage.errors import SchemaError, StoreError, is_unknown_database, is_unsupported, open_error
+from spanhouse_storage.kill import ignore_idle_kills
 from spanhouse_storage.prewhere import fall_back_to_where
 from spanhouse_storage.sql import identifier, settings_clause
 from spanhouse_storage.transport import Transport
+from spanhouse_storage.user_profile import WHOLE_RESULTS, UserProfile
+from spanhouse_storage.versions import parse_version, warning_for_version
+
+logger = logging.getLogger(__name__)
 
 MIN_VERSION = (25, 10)  # has the features of the schema and of inserts; the oldest tested version is 26.1
 MIN_CLUSTER_VERSION = (26, 3)  # has `internal_replication` for databases, and the final form of deduplication
-# 26.3 crashes when it sorts the result of an `arrayJoin` with lazily replicated columns, as the rollup of edges does.
-_LAZY_REPLICATION_VERSION = (26, 9)
-# 26.1 ignores the deduplication token of an INSERT SELECT by default, so two processes could both acquire a lease.
-_SELECT_TOKEN_VERSION = (26, 3)
 _RECEIVE_TIMEOUT = 300
 _CHUNK_BYTES = 1 << 20
 # Servers check the time limit of a query only now and then.
@@ -47,12 +51,8 @@ def receive_timeout(limits: QueryLimits) -> int:
     return max(_RECEIVE_TIMEOUT, math.ceil(limits.seconds) + _TIME_LIMIT_MARGIN)
 
 
-def _parse_version(version: str) -> tuple[int, ...]:
-    return tuple(map(int, version.split(".")[:2]))
-
-
 def require_version(version: str, server: str, minimum: tuple[int, int]) -> None:
-    if _parse_version(version) < minimum:
+    if parse_version(version) < minimum:
         needed = ".".join(map(str, minimum))
         raise StoreError(f"ClickHouse {version} at {server} is too old: Spanhouse needs {needed} or later")
 
@@ -84,13 +84,14 @@ class ServerEngine:
             socket_options=_socket_options(),
         )
         self._pool = Transport(**self._pool_options)
-        self._may_set_zone: bool | None = None
+        self._profile: UserProfile | None = None
+        self._profile_lock = threading.Lock()
 
     def require_database(self, *, create: bool) -> None:
         """Check that the ClickHouse server is recent enough, and that it has the database, or create it.
 
         Raises SchemaError for a missing database, StoreUnavailable if the server does not respond, and StoreError if it
-        denies access or is too old.
+        denies access, forbids a needed setting or is too old.
         """
         try:
             self._read_layout()
@@ -102,6 +103,7 @@ class ServerEngine:
                 self._create_database(create)
         except ClickHouseError as error:
             raise open_error(error, self._config.url) from error
+        self.require(STATEMENT_SETTINGS)
         if self._config.is_replicated and not self.layout.is_cluster:
             raise StoreError(
                 f"`store_replicated` is set, but the database {self._config.database!r} at {self._config.url} is not "
@@ -111,18 +113,21 @@ class ServerEngine:
     def client(self, settings: Settings | None = None) -> Client:
         try:
             client = self._open(settings)
-            self._use_utc(client)
         except ClickHouseError as error:
             raise open_error(error, self._config.url) from error
         fall_back_to_where(client)
-        if COMBINED_INDEXES in client.server_settings:
-            client.set_client_setting(COMBINED_INDEXES, 0)
-        version = _parse_version(str(client.server_version))
-        if version < _LAZY_REPLICATION_VERSION:
-            client.set_client_setting("enable_lazy_columns_replication", 0)
-        if version < _SELECT_TOKEN_VERSION and "deduplicate_insert_select" in client.server_settings:
-            client.set_client_setting("deduplicate_insert_select", "enable_even_for_bad_queries")
+        ignore_idle_kills(client)
         return client
+
+    def fit(self, settings: Settings) -> Settings:
+        return self._profile.fit(settings) if self._profile else settings
+
+    def require(self, settings: Settings) -> None:
+        try:
+            with closing(self._open(None, database="")) as client:
+                self._follow_profile().require(client, settings)
+        except ClickHouseError as error:
+            raise open_error(error, self._config.url) from error
 
     def protobuf(self, message: str) -> Settings:
         # A server keeps the messages of all schemas in one namespace, so each version needs a package of its own.
@@ -154,16 +159,28 @@ class ServerEngine:
             self._pool.watchdog.close()
         self._pool.clear()
 
-    def _use_utc(self, client: Client) -> None:
-        """Make UTC the default zone of a client's statements, on all shards, as it is in the embedded engine.
+    def _follow_profile(self) -> UserProfile:
+        """Read the user's profile once, and let all later requests override it. Raises ClickHouseError, StoreError."""
+        with self._profile_lock:
+            if self._profile is None:
+                with closing(self._connect_without_profile()) as client:
+                    profile = UserProfile(client, self._config)
+                    version = parse_version(str(client.server_version))
+                    self._pool.use_settings(profile.choose_overrides(client, workarounds(version)))
+                self._profile = profile
+            return self._profile
 
-        A server can forbid this beta setting, and its merges never see it. So SQL still names the zone wherever it
-        derives hours or days.
-        """
-        if self._may_set_zone is None:
-            self._may_set_zone = _may_set_zone(client)
-        if self._may_set_zone:
-            client.set_client_setting("session_timezone", "UTC")
+    def _connect_without_profile(self) -> Client:
+        """Connect before the profile is known, which may limit the results that the driver needs for this."""
+        self._pool.use_settings(WHOLE_RESULTS)
+        try:
+            return self._connect({}, database="")
+        except ClickHouseError as error:
+            if not is_unsupported(error):
+                raise
+        finally:
+            self._pool.use_settings({})
+        return self._connect({}, database="")
 
     def _watch_servers(self) -> None:
         self._pool.watchdog = self._pool.watchdog or Watchdog(PoolManager(**self._pool_options), self._config.database)
@@ -175,6 +192,8 @@ class ServerEngine:
         with closing(self._open(None, database="")) as client:
             minimum = MIN_CLUSTER_VERSION if self._config.is_replicated else MIN_VERSION
             require_version(str(client.server_version), self._config.url, minimum)
+            if warning := warning_for_version(str(client.server_version)):
+                logger.warning("%s", warning)
             self.layout = read_layout(client, self._config.database)
             if self.layout.is_cluster:
                 self._watch_servers()
@@ -198,29 +217,23 @@ class ServerEngine:
             client.command(f"CREATE DATABASE IF NOT EXISTS {identifier(name)}")
 
     def _open(self, settings: Settings | None, database: str | None = None) -> Client:
+        allowed_settings = self._follow_profile().fit({**self.layout.client_settings, **(settings or {})})
+        return self._connect(allowed_settings, self._config.database if database is None else database)
+
+    def _connect(self, settings: Settings, database: str) -> Client:
         return clickhouse_connect.get_client(
             interface="https" if self._secure else "http",
             host=self._host,
             port=self._port,
             username=self._config.user,
             password=self._config.password,
-            database=self._config.database if database is None else database,
-            settings={**CLIENT_SETTINGS, **self.layout.client_settings, **(settings or {})},
+            database=database,
+            settings=dict(settings),
             pool_mgr=self._pool,
             connect_timeout=self._config.connect_timeout,
             send_receive_timeout=self._receive_timeout,
             autogenerate_session_id=False,
         )
-
-
-def _may_set_zone(client: Client) -> bool:
-    try:
-        client.command("SELECT 1 SETTINGS session_timezone = 'UTC'")
-    except ClickHouseError as error:
-        if not is_unsupported(error):
-            raise
-        return False
-    return True
 
 
 def _body(statement: bytes, file: BinaryIO) -> Generator[bytes, None, None]:

@@ -17,6 +17,12 @@ from clickhouse_connect.driver.exceptions import ClickHouseError
 from spanhouse_runtime.units import DAY_S
 
 from spanhouse_storage import native
+from spanhouse_storage.client_settings import (
+    COLLECTOR_STATEMENT_SETTINGS,
+    LOAD_SETTINGS,
+    OWN_POOL_SETTINGS,
+    SPAN_LOAD_SETTINGS,
+)
 from spanhouse_storage.cluster.layout import Layout
 from spanhouse_storage.cluster.shards import Shard, ShardMap
 from spanhouse_storage.config import EmbeddedConfig, QueryLimits, StoreConfig
@@ -24,21 +30,21 @@ from spanhouse_storage.damage.inspection import Inspection
 from spanhouse_storage.damage.register import DamageRegister
 from spanhouse_storage.deep_maps import without_deep_maps
 from spanhouse_storage.embedded import EmbeddedEngine
-from spanhouse_storage.engine import LOAD_SETTINGS, LOGS, METRICS, SPAN_LOAD_SETTINGS, TRACES, Engine, Settings, Signal
+from spanhouse_storage.engine import LOGS, METRICS, TRACES, Engine, Settings, Signal
 from spanhouse_storage.errors import StoreUnavailable, insert_error, query_error
 from spanhouse_storage.expiry_hold import ExpiryHold
 from spanhouse_storage.frame import encode_frame
 from spanhouse_storage.gate import POLL_SECONDS, Gate
 from spanhouse_storage.pool import QueryPool
 from spanhouse_storage.server import ServerEngine, receive_timeout
+from spanhouse_storage.span_key.keys import KeyState, read_embedded_state, stabilize_definition
+from spanhouse_storage.span_key.repetitions import without_copied_spans
 from spanhouse_storage.span_source import SpanSource
 from spanhouse_storage.spare_space import SpareSpace
 from spanhouse_storage.write_counts import WRITE_COUNTS
 
 _RECORDER = "recorder"
 """Inserter of the metrics that Spanhouse computes. Their refused points do not count as those of a collector."""
-# Statements take effect before they return.
-_OWN_POOL_SETTINGS: Settings = {"async_insert": 0, "mutations_sync": 1}
 _FIRST_SHARD = Shard()
 
 
@@ -56,6 +62,7 @@ class Store:
     cold_disks: those of the cold volume, once `check_cold_storage` has read them.
     deletions: grows when `spanhouse delete` has removed data. What was read before must not be used again.
     damage: the parts that are damaged or missing. secret_keys: for the stored receivers and checks.
+    span_key: whether the stored spans still depend on the version of ClickHouse.
     telemetry_gate: where queries for spans and metrics wait until the newest history is copied.
     """
 
@@ -73,6 +80,7 @@ class Store:
         self.damage = DamageRegister(config.engine.path if isinstance(config.engine, EmbeddedConfig) else None)
         quorum = None if isinstance(config.engine, EmbeddedConfig) else config.engine.quorum
         self.shards = ShardMap(engine.client, engine.layout, quorum)
+        self.span_key = read_embedded_state(self.damage.engine) if self.damage.engine else KeyState()
         self.secret_keys = config.secret_keys
         self.history_since = 0
         self.deletions = 0
@@ -109,7 +117,7 @@ class Store:
 
     def open_pool(self, size: int, limits: QueryLimits, *, reads_telemetry: bool = False) -> QueryPool:
         """Return another pool, for statements that must not wait for `queries`. The store closes it."""
-        return self._add_pool(size, limits, _OWN_POOL_SETTINGS, self.telemetry_gate if reads_telemetry else self._gate)
+        return self._add_pool(size, limits, OWN_POOL_SETTINGS, self.telemetry_gate if reads_telemetry else self._gate)
 
     @asynccontextmanager
     async def hold_writes(self) -> AsyncIterator[None]:
@@ -136,17 +144,21 @@ class Store:
     def swap_engines(self, other: Store) -> None:
         """Continue on the engine of another store, which gets this one. Neither may be running a statement."""
         private = ("_engine", "_inspection", "_control", "_loaders")
-        for name in (*private, "inserter", "is_embedded", "spare_space", "damage", "expiry_hold", "shards"):
+        public = ("inserter", "is_embedded", "spare_space", "damage", "expiry_hold", "shards", "span_key")
+        for name in (*private, *public):
             vars(self)[name], vars(other)[name] = vars(other)[name], vars(self)[name]
         for store in (self, other):
             for pool in store._pools:
                 pool.reconnect(store.layout)
 
-    def insert_segment(self, segment: Path, token: str, signal: Signal = TRACES, *, use_views: bool = False) -> None:
+    def insert_segment(
+        self, segment: Path, token: str, signal: Signal = TRACES, *, use_views: bool = False, age: float = 0.0
+    ) -> None:
         """Insert a file of received OTLP data. A repetition with the same token only adds the rows that are missing.
 
         use_views: whether materialized views create the rows, even if spanhouse-native is installed. ClickHouse only
         recognizes a repetition that takes the same way, to the same number of shards. The views use the first shard.
+        age: seconds since the first attempt with this token.
 
         Only one call for each signal may run at a time. Raises StoreUnavailable if a retry may succeed, otherwise
         DataRefused.
@@ -160,8 +172,12 @@ class Store:
                 self._span_source.include_views()
             return
         for shard, blocks in zip(shards, self.convert(segment, signal, len(shards)), strict=True):
-            for table, block in blocks:
+            for table, block in self.blocks_to_insert(blocks, age, shard):
                 self.insert_block(table, block, token, signal, shard)
+
+    def blocks_to_insert(self, blocks: native.Blocks, age: float, shard: Shard = _FIRST_SHARD) -> native.Blocks:
+        """Return the blocks, except one that is stored although ClickHouse would not know. See `insert_segment`."""
+        return blocks if self.is_embedded else without_copied_spans(self.rows, self.layout, shard, blocks, age)
 
     def convert(self, segment: Path, signal: Signal, shards: int) -> list[native.Blocks]:
         """Return the blocks of a file of received OTLP data for each shard. See `insert_segment`."""
@@ -204,17 +220,25 @@ class Store:
         """Return the settings with which `queries.raw` returns `message` of otlp.proto in the format `Protobuf`."""
         return self._engine.protobuf(message)
 
+    def fit_settings(self, settings: Settings) -> Settings:
+        """Return the settings for a SETTINGS clause, with limits and hints that the engine allows its user."""
+        return self._engine.fit(settings)
+
+    def require_collector_settings(self) -> None:
+        """Raise StoreError if the engine forbids a setting that the inserts of segments or the rollups need."""
+        self._engine.require({**LOAD_SETTINGS, **COLLECTOR_STATEMENT_SETTINGS})
+
     def command(self, sql: str, parameters: Mapping[str, Any] | None = None) -> None:
         """Run an SQL statement that returns no rows, such as CREATE TABLE."""
         try:
-            self._control.command(sql, parameters=dict(parameters or {}))
+            self._control.command(sql, dict(parameters or {}), settings=dict(self.span_key.settings_for(sql)))
         except ClickHouseError as error:
             raise query_error(error) from error
 
     def rows(self, sql: str, parameters: Mapping[str, Any] | None = None) -> list[dict[str, Any]]:
         """Run an SQL query without limits, and return its rows. This is for use at startup and in commands."""
         try:
-            result = self._control.query(sql, parameters=dict(parameters or {}))
+            result = self._control.query(sql, dict(parameters or {}), dict(self.span_key.settings_for(sql)))
         except ClickHouseError as error:
             raise query_error(error) from error
         return list(result.named_results())
@@ -242,8 +266,10 @@ class Store:
             write_gate=self._write_gate,
             span_source=self._span_source,
             spare_space=lambda: self.spare_space,
+            span_key=lambda: self.span_key,
             on_damage=lambda parts: self.damage.suspects.update(parts),
             has_cold_storage=lambda: bool(self.cold_disks),
+            fit_settings=self.fit_settings,
         )
         self._pools.append(pool)
         return pool
@@ -272,11 +298,15 @@ def open_store(config: StoreConfig, *, create_database: bool = False, for_repair
     """Connect to the database. Raises StoreUnavailable if a retry may succeed, otherwise StoreError.
 
     create_database: whether to create a missing database on a server. Query services may lack the privilege to do so.
+        In the embedded engine, this also permits the change of the spans' key, which must precede its start.
     for_repair: whether to open an embedded engine whose users or tokens are damaged.
     """
     if isinstance(config.engine, EmbeddedConfig):
         inspection = Inspection(config.engine.path)
-        store = Store(EmbeddedEngine(config.engine), config, inspection)
+        embedded = EmbeddedEngine(config.engine)
+        if create_database:
+            stabilize_definition(config.engine.path)
+        store = Store(embedded, config, inspection)
         try:
             inspection.find_damage(store.damage, store.rows, store.command)
             if not for_repair:

@@ -15,10 +15,10 @@ SELECT sleep(3) FROM system.numbers SETTINGS max_block_size = 1 FORMAT Null
 
 
 def _serve() -> None:
-    # Only this function of chDB runs `clickhouse local`, which can listen. Connections of chDB cannot.
-    from chdb._chdb import query
-
     try:
+        # Only this function of chDB runs `clickhouse local`, which can listen. Connections of chDB cannot.
+        from chdb._chdb import query
+
         sys.stderr.write(query(_SERVE, "TabSeparated", path=str(Path("data").absolute())).error_message())
     finally:
         os._exit(1)

@@ -12,7 +12,7 @@ from tempfile import NamedTemporaryFile
 from typing import Any
 
 from spanhouse_storage import Store
-from spanhouse_storage.engine import LOAD_SETTINGS
+from spanhouse_storage.client_settings import LOAD_SETTINGS
 from spanhouse_storage.frame import Frame, encode_frame
 from spanhouse_storage.sql import settings_clause
 from spanhouse_storage.views.definitions import VIEW_QUERY, with_source
@@ -71,7 +71,7 @@ def insert_other_tables(
 
     The inserts have the same tables and token as the native blocks, so ClickHouse skips those that it has.
     """
-    settings = settings_clause({**LOAD_SETTINGS, "insert_deduplication_token": token})
+    settings = settings_clause({**store.fit_settings(LOAD_SETTINGS), "insert_deduplication_token": token})
     for sql in _summary_inserts(signal, store):
         store.command(f"{sql}\n{settings}", _parameters(signal, frames))
     with NamedTemporaryFile() as file:  # resources may be stored twice

@@ -11,11 +11,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from spanhouse_storage.client_settings import LOAD_SETTINGS
 from spanhouse_storage.cluster.layout import Layout
 from spanhouse_storage.cluster.placement import is_sharded, placement_of, sharding_key
 from spanhouse_storage.cluster.shards import Shard
 from spanhouse_storage.config import MIB
-from spanhouse_storage.engine import LOAD_SETTINGS, Settings
+from spanhouse_storage.engine import Settings
 from spanhouse_storage.errors import StoreError, is_out_of_memory
 from spanhouse_storage.pool import QueryPool
 from spanhouse_storage.promotion.plan import Step

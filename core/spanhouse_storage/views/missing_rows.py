@@ -32,7 +32,6 @@ _SETTINGS: Settings = {
     "max_threads": 2,
     "max_bytes_before_external_group_by": 200 << 20,
     "max_bytes_before_external_sort": 200 << 20,
-    "async_insert": 0,
     "insert_deduplicate": 1,
     "deduplicate_blocks_in_dependent_materialized_views": 1,
 }
@@ -58,6 +57,7 @@ class MissingRows:
     def __init__(self, store: Store, before_step: Callable[[], None], repair_id: str) -> None:
         self._repair_id = repair_id
         self._store = store
+        self._settings = store.fit_settings(_SETTINGS)
         self._before_step = before_step
 
     def find_red_gaps(self, table: str) -> list[int]:
@@ -124,7 +124,7 @@ class MissingRows:
             if lasting := sorted(current & earlier):
                 # The token stops a second process, if this one loses its lease or dies while the server still inserts.
                 token = hashlib.sha256(f"{self._repair_id} {lasting}".encode()).hexdigest()
-                settings = settings_clause({**_SETTINGS, "insert_deduplication_token": token})
+                settings = settings_clause({**self._settings, "insert_deduplication_token": token})
                 select = f"SELECT {columns} FROM ({rows}) WHERE gap IN {lasting}"
                 self._before_step()
                 self._store.command(f"INSERT INTO {table} ({columns}) {select}\n{settings}")
@@ -165,7 +165,8 @@ class MissingRows:
 
     def _numbers(self, sql: str) -> set[int]:
         self._before_step()
-        return {value for row in self._store.rows(f"{sql}\n{settings_clause(_SETTINGS)}") for value in row.values()}
+        rows = self._store.rows(f"{sql}\n{settings_clause(self._settings)}")
+        return {value for row in rows for value in row.values()}
 
 
 def _between(column: str, start: int, end: int) -> str:
