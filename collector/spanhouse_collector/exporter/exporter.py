@@ -7,17 +7,19 @@ import errno
 import logging
 import random
 import time
+import uuid
 from collections.abc import Callable
 
 from anyio import CapacityLimiter, to_thread
 from spanhouse_storage import Store, StoreError, native
 from spanhouse_storage.errors import ShardUnavailable
 from spanhouse_storage.frame import read_segment
+from spanhouse_storage.lost_parts import insert_and_compare, may_have_lost_parts
 
 from spanhouse_collector.exporter.deduplication_window import MAX_SAFE_SEGMENTS, DeduplicationWindow
 from spanhouse_collector.exporter.fallback import count_block_items, count_stored_items, insert_other_tables
 from spanhouse_collector.exporter.isolation import FaultIsolation
-from spanhouse_collector.exporter.partial_inserts import have_view_tokens_changed, may_have_forgotten
+from spanhouse_collector.exporter.partial_inserts import have_view_tokens_changed, is_partly_stored, may_have_forgotten
 from spanhouse_collector.exporter.series_limits import RefusedPoints
 from spanhouse_collector.exporter.shard_inserts import ShardInserts
 from spanhouse_collector.internal_telemetry.metrics import SignalMetrics
@@ -138,7 +140,9 @@ class Exporter:
                 return [rename_for_shards(segment, SegmentShards(total, frozenset(range(total))))]
             return self._attempt(segment, self._insert_into_shards)
         if segment.uses_views or self._signal.is_idempotent or native.is_available():
-            return self._attempt(segment, self._insert_whole)
+            seconds = self._window.seconds_since_attempt(segment)
+            was_interrupted = seconds > 0 and may_have_lost_parts(self._store, seconds)
+            return self._attempt(segment, self._insert_after_restart if was_interrupted else self._insert_whole)
         return self._attempt(segment, self._insert_without_native)
 
     def _attempt(self, segment: Segment, insert: Callable[[Segment], _Replacements]) -> _Replacements:
@@ -171,8 +175,25 @@ class Exporter:
             return False  # the insert into that shard checks it again
 
     def _insert_whole(self, segment: Segment) -> None:
+        signal, age = self._signal.storage_signal, self._window.seconds_since_attempt(segment)
+        self._store.insert_segment(segment.path, segment.token, signal, use_views=segment.uses_views, age=age)
+
+    def _insert_after_restart(self, segment: Segment) -> _Replacements:
+        """Repeat an insert on a server that has restarted since, and may ignore parts that it has never stored."""
         signal = self._signal.storage_signal
-        self._store.insert_segment(segment.path, segment.token, signal, use_views=segment.uses_views)
+        data, frames, _ = read_segment(segment.path)
+        if frames and native.is_available() and not segment.uses_views:
+            insert_and_compare(self._store, segment.path, segment.token, signal, frames[0].received_at)
+        elif self._signal.is_idempotent:
+            self._store.insert_segment(segment.path, uuid.uuid4().hex, signal, use_views=True)
+        else:
+            self._insert_whole(segment)
+            # The views cannot fill one table without the others.
+            if segment.items and not is_partly_stored(self._signal, self._store, data, frames, None):
+                self._isolation.quarantine_partial(segment, frames, "partly lost by a crash of ClickHouse")
+                self._window.discard(segment)
+                return []
+        return None
 
     def _insert_into_shards(self, segment: Segment) -> _Replacements:
         """Store a segment on the shards that are ready. If others lack it, return the segment to insert instead."""
