@@ -47,6 +47,7 @@ os.environ["TEST_SPANHOUSE_RAISES"] = "1"
 collect_ignore = ["cluster", "engines"]  # `make test-cluster` and `make test-engines` run these tests
 
 DEFAULT_TIER = "not slow"
+ENUMERATING_TIER = "slow and enumerates"
 SLOWEST_FILE = Path(__file__).parent / "system/test_rollup_restart.py"
 SLOWEST_DIRECTORIES = {Path(__file__).with_name(name) for name in ("system", "web_page")}
 SLOW_MODULE = re.compile(r"^pytestmark = .*pytest\.mark\.slow\b", re.MULTILINE)
@@ -80,9 +81,14 @@ def pytest_unconfigure() -> None:
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """Do not import the modules that have only slow tests, if these would be deselected."""
-    may_ignore = config.option.markexpr == DEFAULT_TIER and collection_path.match("test_*.py")
-    return True if may_ignore and SLOW_MODULE.search(collection_path.read_text("utf-8")) else None
+    """Do not import the modules all of whose tests would be deselected."""
+    if config.option.markexpr not in (DEFAULT_TIER, ENUMERATING_TIER) or not collection_path.match("test_*.py"):
+        return None
+    text = collection_path.read_text("utf-8")
+    is_deselected = (
+        SLOW_MODULE.search(text) if config.option.markexpr == DEFAULT_TIER else "mark.enumerates" not in text
+    )
+    return True if is_deselected else None
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:

@@ -62,6 +62,7 @@ def test_endpoint_without_a_permission_cannot_be_declared(options):
 
 
 @pytest.mark.slow
+@pytest.mark.enumerates
 def test_only_files_of_the_page_are_missing_in_the_openapi_document(shared_store, access):
     client = serve(shared_store, access)
     undeclared = {route.path_format for route in client.app.routes} - set(client.get("/openapi.json").json()["paths"])
@@ -118,6 +119,7 @@ def test_wrong_token_is_recorded(shared_store, access, tokens):
 
 
 @pytest.mark.slow
+@pytest.mark.enumerates
 def test_refused_requests_cause_no_inserts(shared_store, access, tokens):
     with serve_with_tracking(shared_store, access) as (client, events):
         assert client.get("/api/v1/views").status_code == 401

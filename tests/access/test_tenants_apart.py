@@ -15,7 +15,7 @@ from tests.support.metrics import gauge, metrics_request, number
 from tests.support.polling import MAX_SECONDS, eventually
 from tests.support.spans import CLIENT, CONSUMER, PRODUCER, SECOND, SERVER, request, span
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.enumerates]
 
 # Each name is also the mark of its tenant.
 TENANTS = ("quokka", "wombat")

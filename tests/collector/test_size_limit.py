@@ -209,6 +209,7 @@ async def test_whole_days_are_deleted_without_space_for_a_rewrite(service, monke
 
 
 @pytest.mark.slow
+@pytest.mark.enumerates
 def test_limited_tables_have_a_partition_for_each_day(service):
     rows = service.store.rows("SELECT name FROM system.tables WHERE match(partition_key, '^(day$|toDate[(])')")
     assert set(LIMITED_TABLES) <= {row["name"] for row in rows if not row["name"].startswith("important_")}

@@ -7,7 +7,7 @@ import pytest
 
 from tests.compatibility.interface import interface
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.enumerates]
 
 RECORDED = sorted(Path(__file__).parent.glob("*.json"))
 

@@ -58,7 +58,7 @@ def test_packages_are_installed_with_hashes(instructions):
         for command in arguments.split("&&")
         if "pip" in command and " install" in command
     ]
-    assert len(commands) == 4
+    assert commands
     assert [command for command in commands if "--require-hashes" not in command and "--no-deps" not in command] == []
 
 

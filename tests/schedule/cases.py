@@ -9,8 +9,8 @@ def mark_later_cases_as_slow(items):
     for item in items:
         marker = item.get_closest_marker("slow_after")
         if marker and not item.get_closest_marker("slow"):
-            case_counts[_function_of(item)] += 1
-            if case_counts[_function_of(item)] > marker.args[0]:
+            case_counts[function_of(item)] += 1
+            if case_counts[function_of(item)] > marker.args[0]:
                 item.add_marker("slow")
 
 
@@ -19,12 +19,16 @@ def keep_one_slow_case(config, items, lap, paths_with_all_cases=()):
     cases_by_function = defaultdict(list)
     for item in items:
         if item.get_closest_marker("slow") and path_of(item) not in paths_with_all_cases:
-            cases_by_function[_function_of(item)].append(item)
+            cases_by_function[function_of(item)].append(item)
 
     deselected = set()
     for cases in cases_by_function.values():
         del cases[lap % len(cases)]
         deselected.update(cases)
+    deselect(config, items, deselected)
+
+
+def deselect(config, items, deselected):
     config.hook.pytest_deselected(items=list(deselected))
     items[:] = [item for item in items if item not in deselected]
 
@@ -34,5 +38,5 @@ def path_of(node):
     return node.nodeid.partition("::")[0]
 
 
-def _function_of(item):
-    return item.nodeid.partition("[")[0]
+def function_of(node):
+    return node.nodeid.partition("[")[0]

@@ -9,7 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.schedule.cases import keep_one_slow_case, path_of
+from tests.schedule.cases import deselect, function_of, keep_one_slow_case, path_of
+from tests.schedule.shard_reads import ShardReads
 
 NOT_STARTED = "not started before the deadline"
 # A test with a timeout of its own is known to take minutes, so it starts only if this many seconds remain.
@@ -26,6 +27,8 @@ class Stage:
     paths_with_all_cases: list[str]
     last_end: float
     results_file: str
+    omitted_functions: list[str]
+    observes_shards: bool
 
 
 def pytest_addoption(parser):
@@ -34,7 +37,12 @@ def pytest_addoption(parser):
 
 def pytest_configure(config):
     stage = Stage(**json.loads(config.getoption("stage").read_text()))
-    config.pluginmanager.register(_StageRunner(stage))
+    reads_by_function = {}
+    if stage.observes_shards:
+        shard_reads = ShardReads()
+        config.pluginmanager.register(shard_reads)
+        reads_by_function = shard_reads.by_function
+    config.pluginmanager.register(_StageRunner(stage, reads_by_function))
 
 
 def _read_timeout(item):
@@ -45,13 +53,17 @@ def _read_timeout(item):
 
 
 class _StageRunner:
-    def __init__(self, stage):
+    def __init__(self, stage, reads_by_function):
         self._stage = stage
+        self._reads_by_function = reads_by_function
+        self._seconds = Counter()
         self._results = defaultdict(Counter)
         self._has_internal_error = False
 
     @pytest.hookimpl(trylast=True)
     def pytest_collection_modifyitems(self, config, items):
+        omitted_functions = set(self._stage.omitted_functions)
+        deselect(config, items, {item for item in items if function_of(item) in omitted_functions})
         if self._stage.lap is not None:
             keep_one_slow_case(config, items, self._stage.lap, self._stage.paths_with_all_cases)
         positions = {path: position for position, path in enumerate(self._stage.last_starts)}
@@ -72,6 +84,7 @@ class _StageRunner:
             pytest.skip(NOT_STARTED)
 
     def pytest_runtest_logreport(self, report):
+        self._seconds[path_of(report)] += report.duration
         counts = self._results[path_of(report)]
         if report.skipped and NOT_STARTED in str(report.longrepr):
             counts[NOT_STARTED] += 1
@@ -88,7 +101,8 @@ class _StageRunner:
     def pytest_sessionfinish(self, session, exitstatus):
         if hasattr(session.config, "workerinput"):  # the controller receives the reports of all workers
             return
-        Path(self._stage.results_file).write_text(json.dumps(self._results))
+        results = {"counts": self._results, "seconds": self._seconds, "reads_shards": self._reads_by_function}
+        Path(self._stage.results_file).write_text(json.dumps(results))
         if self._has_internal_error:  # pytest-xdist can report success after one in a worker
             session.exitstatus = pytest.ExitCode.INTERNAL_ERROR
         elif exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED:  # for example, no selected module uses a store

@@ -20,7 +20,12 @@ _RELEASE_TIMEOUTS = ("-o", "timeout=1800", "-o", "faulthandler_timeout=1780")
 
 @dataclass
 class Plan:
-    """The units in their order, each with the reason for which it runs. Times are in seconds since the epoch."""
+    """The units in their order, each with the reason for which it runs. Times are in seconds since the epoch.
+
+    main_marks: selects the tests of the main suite, except in a release.
+    same_on_shards: the test functions that are not repeated on shards.
+    is_recording: whether the run is measured. It then fills `seconds` by unit, and `reads_shards` by function.
+    """
 
     reasons: dict[Unit, str]
     is_release: bool = False
@@ -28,6 +33,11 @@ class Plan:
     paths_with_all_cases: list[str] = field(default_factory=list)
     last_starts: dict[Unit, float] = field(default_factory=dict)
     last_end: float = math.inf
+    main_marks: str = "slow"
+    same_on_shards: set[str] = field(default_factory=set)
+    is_recording: bool = False
+    seconds: dict[Unit, float] = field(default_factory=dict)
+    reads_shards: dict[str, bool] = field(default_factory=dict)
 
 
 def run_plan(plan, pytest_arguments):
@@ -44,9 +54,13 @@ def run_plan(plan, pytest_arguments):
         if exit_code:
             failed_suites.add(suite)
         for unit in units:
-            counts = results.get(unit.path, {})
+            counts = results["counts"].get(unit.path, {})
             outcomes[unit] = _describe(counts, exit_code)
             totals.update(counts)
+            is_complete = counts.keys() == {"passed"} or not (counts or exit_code)
+            if is_complete:
+                plan.seconds[unit] = results["seconds"].get(unit.path, 0.0)
+        plan.reads_shards |= results["reads_shards"]
 
     print_plan(plan, outcomes)
     late_count = sum(NOT_STARTED in outcome for outcome in outcomes.values())
@@ -74,16 +88,25 @@ def print_plan(plan, outcomes):
 
 
 def _run_stage(plan, suite, last_starts, pytest_arguments):
-    """Return the exit code, and the number of tests by path and outcome."""
+    """Return the exit code, and what the plug-in has observed."""
     print(f"\n== make {suite}, with {len(last_starts)} selected modules", flush=True)
     with TemporaryDirectory() as directory:
         stage_file, results_file = Path(directory, "stage.json"), Path(directory, "results.json")
-        stage = Stage(last_starts, plan.lap, plan.paths_with_all_cases, plan.last_end, str(results_file))
+        is_on_shards = suite is Suite.SHARDS
+        stage = Stage(
+            last_starts,
+            plan.lap,
+            plan.paths_with_all_cases,
+            plan.last_end,
+            str(results_file),
+            omitted_functions=sorted(plan.same_on_shards) if is_on_shards else [],
+            observes_shards=is_on_shards and plan.is_recording,
+        )
         stage_file.write_text(json.dumps(asdict(stage)))
-        results_file.write_text("{}")
+        results_file.write_text(json.dumps({"counts": {}, "seconds": {}, "reads_shards": {}}))
 
         timeouts = _RELEASE_TIMEOUTS if plan.is_release else ()
-        tier = ("-m", "slow") if suite is Suite.MAIN and not plan.is_release else ()
+        tier = ("-m", plan.main_marks) if suite is Suite.MAIN and not plan.is_release else ()
         arguments = ["-p", "tests.schedule.plugin", f"--stage={stage_file}", *tier, *timeouts, *pytest_arguments]
         variables = {
             "ARGS": shlex.join(arguments),

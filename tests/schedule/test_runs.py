@@ -10,8 +10,10 @@ from pathlib import Path
 import pytest
 
 from tests.schedule.__main__ import LAST_START
+from tests.schedule.durations import Durations
 from tests.schedule.rotation import LAP_HOURS, select_due
 from tests.schedule.runner import Plan, run_plan
+from tests.schedule.shard_reads import read_same_on_shards
 from tests.schedule.units import Suite, Unit
 from tests.support.programs import require_program
 
@@ -20,7 +22,8 @@ pytestmark = pytest.mark.slow
 ROOT = Path(__file__).parents[2]
 HOUR = 3600
 CART, STOCK = Unit(Suite.MAIN, "tests/shop/test_cart.py"), Unit(Suite.MAIN, "tests/shop/test_stock.py")
-STOCK_IS_DUE = next(time for time in range(10**9, 2 * 10**9, HOUR) if select_due([CART, STOCK], time) == [STOCK])
+SECONDS = {CART: 15, STOCK: 15}
+STOCK_IS_DUE = next(time for time in range(10**9, 2 * 10**9, HOUR) if select_due(SECONDS, time) == [STOCK])
 MODULE = """
 import time, pytest
 
@@ -30,6 +33,22 @@ def test_fast(): ...
 @pytest.mark.parametrize("number", [1, 2, 3])
 def test_slow(number):
     {}
+"""
+READS = """
+import pytest
+from spanhouse_storage import Store
+
+def read(table):
+    with pytest.raises(AttributeError):  # there is no store
+        Store.rows(None, f"SELECT 1 FROM {table}")
+
+@pytest.fixture(scope="module")
+def answer(): read("logs")
+
+def test_spans(): read("all_spans")
+def test_leases(): read("leases")
+def test_first_use(answer): ...
+def test_second_use(answer): ...
 """
 
 
@@ -45,8 +64,10 @@ def repository(tmp_path, monkeypatch):
     shutil.copy(ROOT / "Makefile", ".")
     shutil.copytree(ROOT / "tools/make", "tools/make")
     shutil.copy(ROOT / ".gitignore", ".")
-    shutil.copytree(ROOT / "tests/schedule", "tests/schedule", ignore=shutil.ignore_patterns("test_*"))
-    Path("pytest.ini").write_text("[pytest]\nmarkers = slow\ntimeout = 600\n")
+    shutil.copytree(
+        ROOT / "tests/schedule", "tests/schedule", ignore=shutil.ignore_patterns("test_*", "*.json", "same_*")
+    )
+    Path("pytest.ini").write_text("[pytest]\nmarkers =\n slow\n enumerates\ntimeout = 600\n")
     Path("tests/shop").mkdir()
     write_test(CART, "pass")
     write_test(STOCK, "pass")
@@ -145,6 +166,42 @@ def test_parts_of_a_release_run_all_cases_with_more_inputs():
 
     assert output.count(f"{CART}: 4 passed\n") == output.count(f"{STOCK}: 4 passed\n") == 1
     assert "timeout: 1800.0s" in output
+
+
+def test_module_that_is_recorded_as_quick_runs_each_time():
+    assert str(CART) not in make("test-scheduled").stdout
+
+    assert "Recorded the durations of 1 modules" in make("test-durations", "ARGS=--only=cart").stdout
+
+    assert f"== quick (1)\n{CART}: 1 passed\n" in make("test-scheduled", "SINCE=HEAD").stdout
+
+
+def test_failing_module_gets_no_duration():
+    write_test(CART, "assert False")
+
+    assert make("test-durations").returncode != 0
+    assert list(Durations(Path()).recorded) == [str(STOCK)]
+
+
+def test_enumerating_test_runs_once_with_all_its_cases():
+    Path(STOCK.path).write_text(MODULE.format("pass").replace(".slow\n", ".slow\n@pytest.mark.enumerates\n"))
+
+    assert " 3 passed" in make("test-enumerating").stdout
+    assert f"{STOCK}: no test applies" in make("test-scheduled").stdout
+
+
+def test_only_functions_that_read_sharded_tables_are_repeated_on_shards():
+    unit = Unit(Suite.SHARDS, "tests/query/test_reads.py")
+    Path("tests/query").mkdir()
+    Path(unit.path).write_text(READS)
+
+    make("test-durations", "ARGS=--only=shards")
+
+    same = read_same_on_shards(Path())
+    assert same == {f"{unit.path}::test_leases"}
+    plan = Plan({unit: "due"}, lap=0, same_on_shards=same, is_recording=True)
+    assert run_plan(plan, [])
+    assert plan.reads_shards.keys() == {f"{unit.path}::test_{name}" for name in ("spans", "first_use", "second_use")}
 
 
 def test_invalid_arguments_are_named():

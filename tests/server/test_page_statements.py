@@ -16,7 +16,11 @@ from tests.support.clock import NOW
 from tests.support.page_requests import page_requests
 from tests.support.statements import record_statements
 
-pytestmark = [pytest.mark.slow, pytest.mark.parametrize("store_config", ["embedded", "server"], indirect=True)]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.parametrize("store_config", ["embedded", "server"], indirect=True),
+    pytest.mark.enumerates,
+]
 
 # With the embedded engine and with a server, if the pages are loaded in this order.
 MAX_STATEMENTS = {"Overview": (20, 27), "Service": (21, 49), "Instances": (20, 28), "Map": (5, 22), "Queue": (3, 7)}

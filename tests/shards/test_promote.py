@@ -101,6 +101,7 @@ async def run_move(store, data):
     return PromotionFiles(data).read_progress()
 
 
+@pytest.mark.enumerates
 async def test_interrupted_move_equals_direct_storage(data, shards, tmp_path, monkeypatch):
     chance, failures, late = random.Random(1), [], tmp_path / "late"
     late_spans = [span(kind=CLIENT, start=time.time_ns() - DAY * SECOND) for _ in range(ROWS)]

@@ -5,7 +5,7 @@ import pytest
 from tests.storage.tenant_queries import TABLES, assert_only_own_rows_are_read, insert_rows
 from tests.support.shard_servers import DATABASE, SHARD_DATABASE
 
-pytestmark = [pytest.mark.slow, pytest.mark.anyio]
+pytestmark = [pytest.mark.slow, pytest.mark.anyio, pytest.mark.enumerates]
 
 
 @pytest.mark.parametrize("shard", [0, 1], ids=["same server", "other server"])

@@ -66,6 +66,7 @@ def test_interrupted_migration_is_repeated(empty_store):
 
 
 @pytest.mark.slow
+@pytest.mark.enumerates
 def test_new_embedded_database_gets_the_schema_of_all_migrations_in_one_step(stepwise_schema, tmp_path, monkeypatch):
     with EmbeddedStores().reopen(tmp_path / "engine") as store:
         commands, command = [], store.command
@@ -138,6 +139,7 @@ def test_schema_check_requires_the_current_version(empty_store):
 
 
 @pytest.mark.slow
+@pytest.mark.enumerates
 def test_all_tables_sync_new_and_merged_parts(store):
     settings = ("fsync_after_insert", "fsync_part_directory", "min_compressed_bytes_to_fsync_after_merge")
     tables = store.rows(

@@ -29,6 +29,7 @@ def tables(store):
     return {row["name"]: row for row in store.rows(_TABLES)}
 
 
+@pytest.mark.enumerates
 def test_every_table_and_view_has_an_entry(store):
     names = {row["name"] for row in store.rows("SELECT name FROM system.tables WHERE database = currentDatabase()")}
     unlisted = [name for name in names - TABLES.keys() if not name.endswith("_mv")]
@@ -36,22 +37,26 @@ def test_every_table_and_view_has_an_entry(store):
     assert TABLES.keys() - names == {"shards"}, "only clusters have this table"
 
 
+@pytest.mark.enumerates
 def test_history_expires(tables):
     unlimited = [name for name in HISTORY if name not in TTLS and " TTL " not in tables[name]["engine_full"]]
     assert unlimited == ["metric_limits"]
 
 
+@pytest.mark.enumerates
 def test_every_table_has_one_rule(tables):
     assert sorted(tables) == sorted(("schema_migrations", "edge_tasks", *STATE, *HISTORY))
     assert not any(map(is_sharded, STATE))
 
 
+@pytest.mark.enumerates
 def test_tables_in_which_a_repeated_block_would_count_remember_tokens(tables):
     for name, rule in HISTORY.items():
         if tables[name]["engine"] == "MergeTree" or rule.measure.startswith("sum"):
             assert re.search(r"non_replicated_deduplication_window = [1-9]", tables[name]["engine_full"]), name
 
 
+@pytest.mark.enumerates
 def test_merges_do_not_change_the_time_of_a_row(tables):
     for name, rule in HISTORY.items():
         table = tables[name]

@@ -40,29 +40,17 @@ def test_expired_rows_are_deleted(empty_store, tmp_path, spans_table):
 
 
 @pytest.mark.slow
+@pytest.mark.enumerates
 def test_only_changed_tables_are_altered(empty_store):
     migrate(empty_store)
 
     tables = apply_retention(empty_store, SHORT)
 
-    assert {"spans", "spans_v2", "arrivals", "call_halves", "red_1m", "service_edges_1h", "red_1d"} <= set(tables)
-    assert {"alert_changes", "alert_acts", "audit_log"} <= set(tables)
+    assert set(tables) == set(TTLS)
     assert apply_retention(empty_store, SHORT) == []
-    assert apply_retention(empty_store, Retention(spans=DAY, minutes=2 * DAY, hours=3 * DAY)) == [
-        "resources",
-        "metric_series",
-        "metric_identities",
-        "database_names",
-        "service_addresses",
-        "service_claims",
-        "red_1d",
-        "service_edges_1d",
-        "edge_days",
-        "metric_numbers_1d",
-        "metric_histograms_1d",
-        "metric_exponential_histograms_1d",
-        "metric_rolled",
-    ]
+    without_days = Retention(spans=DAY, minutes=2 * DAY, hours=3 * DAY)
+    by_day = {table for table, ttl in TTLS.items() if ttl.period.startswith("days")}
+    assert set(apply_retention(empty_store, without_days)) == by_day != set()
 
 
 @pytest.mark.slow
@@ -94,6 +82,7 @@ def test_unfinished_change_does_not_block_a_table_that_loses_its_limit(empty_sto
 
 @pytest.mark.not_on_cluster
 @pytest.mark.slow
+@pytest.mark.enumerates
 def test_tables_with_partitions_by_time_expire_by_that_time(store):
     """Parts are dropped by the times that ClickHouse records for the column of their partition key."""
     columns = store.rows(

@@ -89,6 +89,7 @@ def test_records_are_counted_in_both_halves_of_an_hour(store, tmp_path, minute):
     assert [series["value"][1] for series in answer["data"]["result"]] == ["5"]
 
 
+@pytest.mark.enumerates
 def test_each_column_of_times_is_in_utc(store):
     # Views, partitions and sorting keys take their zone from the columns.
     columns = store.rows("""SELECT table, name, type FROM system.columns
@@ -98,6 +99,7 @@ def test_each_column_of_times_is_in_utc(store):
     assert [column for column in columns if "'UTC'" not in column["type"]] == []
 
 
+@pytest.mark.enumerates
 def test_each_table_expires_by_utc(store):
     zones = {
         table: store.rows(f"SELECT timezoneOf(max({ttl.time})) AS zone FROM {table}")[0]["zone"]

@@ -42,6 +42,7 @@ def count_rows(store):
 
 
 @pytest.mark.slow
+@pytest.mark.enumerates
 def test_every_view_of_the_schema_is_checked(store):
     views = store.rows("SELECT name FROM system.tables WHERE database = currentDatabase() AND engine LIKE 'Material%'")
 

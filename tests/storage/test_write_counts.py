@@ -18,6 +18,7 @@ JOIN system.tables AS view ON view.name = source.view AND view.database = curren
 
 
 @pytest.mark.slow
+@pytest.mark.enumerates
 def test_targets_are_those_of_the_schema(store):
     declared = {(source, target) for source, targets in VIEW_TARGETS.items() for target in targets}
 

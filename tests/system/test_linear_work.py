@@ -215,6 +215,7 @@ def operations(server):
     ]
 
 
+@pytest.mark.enumerates
 def test_requests_are_valid_without_a_long_text(client, operations):
     """Otherwise, another error could keep a text from its parser. Add what is missing to VALUES or COMBINATIONS."""
     requests = [operation.plain_request() for operation in operations]

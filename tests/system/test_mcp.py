@@ -14,6 +14,7 @@ import httpx2
 import pytest
 from mcp import Client, StdioServerParameters
 from mcp.client.streamable_http import streamable_http_client
+from spanhouse_query.mcp.catalogue import TOOLS
 
 from tests.access.server.installation import running_installation
 from tests.query.explain.shop import BASELINE, WINDOW, Shop
@@ -101,6 +102,7 @@ async def connect(installation, transport, mode):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("transport", "mode"), combinations(["http", "stdio"], ["2026-07-28", "legacy"]))
+@pytest.mark.enumerates
 async def test_official_client_calls_every_tool(installation, failure, transport, mode):
     version = "2025-11-25" if mode == "legacy" else mode
     calls = [
@@ -133,6 +135,7 @@ async def test_official_client_calls_every_tool(installation, failure, transport
 
 
 @pytest.mark.slow
+@pytest.mark.enumerates
 async def test_definitions_are_short_flat_and_read_only(installation):
     async with connect(installation, "http", "auto") as client:
         tools, instructions = await client.list_tools(), client.instructions
@@ -140,7 +143,7 @@ async def test_definitions_are_short_flat_and_read_only(installation):
     text = tools.model_dump_json(by_alias=True, exclude_none=True)
     assert len(text) + len(instructions) < 8000
     assert not re.search(r"\$ref|anyOf|tenant", text)
-    assert [tool.annotations.read_only_hint for tool in tools.tools] == [True] * 10
+    assert [tool.annotations.read_only_hint for tool in tools.tools] == [True] * len(TOOLS)
 
 
 @pytest.mark.slow
@@ -348,7 +351,7 @@ def test_command_without_a_server_prints_only_messages_and_says_how_to_start_one
             return json.loads(process.stdout.readline())["result"]
 
         ask("initialize", **start)
-        assert len(ask("tools/list")["tools"]) == 10
+        assert [tool["name"] for tool in ask("tools/list")["tools"]] == list(TOOLS)
         assert "spanhouse up" in ask("tools/call", name="overview")["content"][0]["text"]
         assert process.communicate()[0] == ""
     assert process.returncode == 0

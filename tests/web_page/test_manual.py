@@ -54,6 +54,7 @@ def list_names():
     return [*alerts, *OPTIONS, *metrics]
 
 
+@pytest.mark.enumerates
 def test_each_alert_option_and_metric_is_found_by_its_name(session):
     page, names = session.open("/manual"), [*list_names(), "DiskFillingUp"]
     missed_names = []

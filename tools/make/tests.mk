@@ -1,8 +1,16 @@
 ##@ More tests
 
 .PHONY: test-scheduled
-test-scheduled: $(TOOLS) ## Run the slow tests of CI: those that are due by rotation, then those of test-changed
+test-scheduled: $(TOOLS) ## Run the slow tests of CI: the quick ones, those that are due by rotation, and test-changed
 	@$(SCHEDULE) ci $(if $(SINCE),--since '$(SINCE)') $(if $(STARTED),--started $(STARTED)) $(ARGS)
+
+.PHONY: test-enumerating
+test-enumerating: override ARGS += -m 'slow and enumerates'
+test-enumerating: test ## Run the slow tests that go through all tables, endpoints or options, as CI always does
+
+.PHONY: test-durations
+test-durations: $(TOOLS) ## Record how long new slow modules take, and which tests read shards; ARGS=--again measures all
+	@$(SCHEDULE) record $(ARGS)
 
 .PHONY: test-all
 test-all: export TEST_EFFORT := full
@@ -35,7 +43,7 @@ test-shards: test ## Run the tests of queries and rollups on two shards; TESTS s
 test-cluster: $(TOOLS) ## Test on ClickHouse shards with replicas; needs nginx, and Docker, Podman or TEST_CLICKHOUSE_BINARY
 	$(BIN)/python -m pytest tests/cluster --timeout=900 -o faulthandler_timeout=880 $(ARGS)
 
-ENGINE_STAMPS := $(foreach name,26.1 26.3 newest pyarrow,$(VENV)/engines/$(name)/.installed)
+ENGINE_STAMPS := $(foreach name,26.1 26.3 26.9 newest pyarrow,$(VENV)/engines/$(name)/.installed)
 
 # The old engines need pyarrow. The newest one is not pinned, so each run looks for a later release.
 .PHONY: $(VENV)/engines/newest/.installed
@@ -45,7 +53,7 @@ $(ENGINE_STAMPS): $(VENV)/engines/%/.installed: tests/engines/requirements/%.txt
 
 .PHONY: test-engines
 test-engines: export PYTHONDONTWRITEBYTECODE :=
-test-engines: $(TOOLS) $(ENGINE_STAMPS) ## Test on ClickHouse 26.1, 26.3 and the newest release of chdb-core, as a restricted user
+test-engines: $(TOOLS) $(ENGINE_STAMPS) ## Test on ClickHouse 26.1, 26.3, 26.9 and the newest release of chdb-core, and upgrades between them
 	$(BIN)/python -m pytest $(or $(PATHS),tests/engines) $(WORKERS) $(ARGS)
 
 .PHONY: test-deploy

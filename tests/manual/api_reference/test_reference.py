@@ -14,7 +14,7 @@ from tests.manual.api_reference.pages import (
 )
 from tests.manual.api_reference.recording import record
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.enumerates]
 
 MAIN_ROUTES = re.compile("/api/v1/(services|service-map|edges|latency|traces|incidents)(?!.*/logs)")
 

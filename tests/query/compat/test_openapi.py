@@ -73,6 +73,7 @@ def tenant(service, shared_tenant):
         *((path, parameters, "no id", 400) for path, parameters in FAULTY_REQUESTS.items()),
     ],
 )
+@pytest.mark.enumerates
 def test_answer_has_the_documented_schema(service, tenant, path, parameters, trace_id, status):
     document = service.get("/openapi.json")
 

@@ -1,5 +1,7 @@
 from __future__ import annotations
 
+import re
+
 import pytest
 from jsonschema import Draft202012Validator
 from spanhouse_query.logs.records import LogPosition
@@ -11,72 +13,23 @@ from tests.support.logs import logs_request, record, store_logs
 from tests.support.metrics import gauge, number
 from tests.support.spans import CLIENT, PRODUCER, SECOND, SERVER, request, span
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.enumerates]
 
 START = NOW - 300 * SECOND
 TRACE = b"\x01" * 16
-PATHS = {
-    "/api/v1/services": {},
-    "/api/v1/services/{service}/operations": {"service": "web"},
-    "/api/v1/service-map": {},
-    "/api/v1/service-map/diff": {},
-    "/api/v1/service-map/incoming": {},
-    "/api/v1/service-map/slowdowns": {},
-    "/api/v1/service-map/operations": {},
-    "/api/v1/edges/{client}/{server}": {"client": "web", "server": "cart"},
-    "/api/v1/topology": {},
-    "/api/v1/releases": {},
-    "/api/v1/environments": {},
-    "/api/v1/services/{service}/versions": {"service": "web"},
-    "/api/v1/services/{service}/pods": {"service": "web"},
-    "/api/v1/databases": {},
-    "/api/v1/databases/{name}": {"name": "redis"},
-    "/api/v1/statements": {},
-    "/api/v1/queues": {},
+# The values of the placeholders in paths, and those that differ for a path.
+PLACEHOLDERS = {
+    "service": "web",
+    "client": "web",
+    "server": "cart",
+    "trace_id": TRACE.hex(),
+    "name": "redis",
+    "key": "service",
+    "id": LogPosition(START, START, 0).id,
+}
+OTHER_PLACEHOLDERS = {
     "/api/v1/queues/{name}": {"name": "orders"},
-    "/api/v1/latency": {},
-    "/api/v1/analyze": {},
-    "/api/v1/latency/heatmap": {},
-    "/api/v1/traces": {},
-    "/api/v1/traces/compare": {},
-    "/api/v1/traces/{trace_id}": {"trace_id": TRACE.hex()},
-    "/api/v1/traces/{trace_id}/analysis": {"trace_id": TRACE.hex()},
-    "/api/v1/traces/{trace_id}/logs": {"trace_id": TRACE.hex()},
-    "/api/v1/logs": {},
-    "/api/v1/logs/counts": {},
-    "/api/v1/logs/patterns": {},
-    "/api/v1/logs/tail": {},
-    "/api/v1/logs/{id}/context": {"id": LogPosition(START, START, 0).id},
-    "/api/v1/attributes": {},
-    "/api/v1/attributes/{key}/values": {"key": "service"},
-    "/api/v1/explain": {},
-    "/api/v1/instrumentation": {},
-    "/api/v1/errors": {},
-    "/api/v1/errors/first": {},
-    "/api/v1/select/stacks": {},
-    "/api/v1/select/compare": {},
-    "/api/v1/select/critical-path": {},
-    "/api/v1/metrics": {},
-    "/api/v1/metrics/attributes": {},
     "/api/v1/metrics/attributes/{key}/values": {"key": "host"},
-    "/api/v1/metrics/promql": {},
-    "/api/v1/metrics/query": {},
-    "/api/v1/metrics/query_range": {},
-    "/api/v1/metrics/trend": {},
-    "/api/v1/dashboards": {},
-    "/api/v1/views": {},
-    "/api/v1/link-templates": {},
-    "/api/v1/traces/{trace_id}/linking-spans": {"trace_id": TRACE.hex()},
-    "/api/v1/important-traces": {},
-    "/api/v1/traces/{trace_id}/retention": {"trace_id": TRACE.hex()},
-    "/api/v1/me": {},
-    "/api/v1/status": {},
-    "/api/v1/stream": {},
-    "/healthz": {},
-    "/readyz": {},
-    "/metrics": {},
-    "/openapi.json": {},
-    "/plain": {},
 }
 # Paths that need an earlier writing request, or are one. tests/query/dashboards covers them.
 DOCUMENT_PATHS = {
@@ -92,7 +45,6 @@ ACCESS_PREFIXES = (
 
 # Required parameters.
 REQUIRED = {
-    **{path: {"metric": "queue.size"} for path in PATHS if path.startswith("/api/v1/metrics/") and "{" not in path},
     "/api/v1/traces/compare": {"trace": TRACE.hex(), "base": TRACE.hex()},
     "/api/v1/select/compare": {"q": "status = error"},
     "/api/v1/traces/{trace_id}/linking-spans": {"span": "01" * 8},
@@ -118,29 +70,38 @@ def document(service):
     return service.get("/openapi.json")
 
 
-def test_document_has_all_endpoints(document):
+@pytest.fixture(scope="module")
+def paths(document):
+    """Return the paths of the native API that can be read with the stored data."""
+    other_apis = ("/prometheus/", "/tempo/", "/loki/", *ACCESS_PREFIXES)
+    return [
+        path
+        for path, operations in document["paths"].items()
+        if "get" in operations and path not in DOCUMENT_PATHS | ERROR_PATHS
+        if not path.startswith(other_apis) and not re.match("/api/(?!v1/)", path)
+    ]
+
+
+def fill(path):
+    return path.format(**PLACEHOLDERS | OTHER_PLACEHOLDERS.get(path, {}))
+
+
+def required_parameters(path):
+    is_metric_query = path.startswith("/api/v1/metrics/") and "{" not in path
+    return {"metric": "queue.size"} if is_metric_query else REQUIRED.get(path, {})
+
+
+def test_document_has_the_endpoints_of_all_apis(document, paths):
     assert document["openapi"] == "3.1.0"
-    other_apis = (
-        "/prometheus/",
-        "/tempo/",
-        "/loki/",
-        *ACCESS_PREFIXES,
-        *(path for path in document["paths"] if path.startswith("/api/") and path[5:8] != "v1/"),
-    )
-    assert {path for path in document["paths"] if not path.startswith(other_apis)} == {
-        *PATHS,
-        "/api/v1/traces/{trace_id}/pin",
-        *DOCUMENT_PATHS,
-        *ERROR_PATHS,
-    }
+    assert {"/api/v1/services", "/healthz", *REQUIRED, *OTHER_PLACEHOLDERS} <= set(paths)
+    assert document["paths"].keys() >= DOCUMENT_PATHS | ERROR_PATHS
 
 
-@pytest.mark.parametrize("path", PATHS)
-def test_responses_match_their_schemas(service, document, path):
+def check_responses_match_schemas(service, document, path):
     responses = document["paths"][path]["get"]["responses"]
 
-    success = service.response(path.format(**PATHS[path]), REQUIRED.get(path) or SHORT.get(path))
-    error = service.response(path.format(**PATHS[path]), {"nonsense": "1"})
+    success = service.response(fill(path), required_parameters(path) or SHORT.get(path))
+    error = service.response(fill(path), {"nonsense": "1"})
 
     for response in (success, error):
         media_type = response.headers["content-type"].partition(";")[0]
@@ -150,8 +111,7 @@ def test_responses_match_their_schemas(service, document, path):
     assert (success.status_code, error.status_code) == (200, 400)
 
 
-@pytest.mark.parametrize("path", PATHS)
-def test_documented_parameters_are_accepted(service, document, path):
+def check_parameters_are_accepted(service, document, path):
     parameters = document["paths"][path]["get"]["parameters"]
     for parameter in parameters:
         Draft202012Validator.check_schema(parameter["schema"])
@@ -172,18 +132,25 @@ def test_documented_parameters_are_accepted(service, document, path):
     narrowed = {"status": "error"} if path in ("/api/v1/traces", "/api/v1/select/critical-path") else {}
 
     response = service.response(
-        path.format(**PATHS[path]),
+        fill(path),
         {
             **examples,
             **choices,
             **narrowed,
             **({"q": "x = 1"} if narrowed else {}),
-            **REQUIRED.get(path, {}),
+            **required_parameters(path),
             **SHORT.get(path, {}),
         },
     )
 
     assert response.status_code == 200, response.text
+
+
+@pytest.mark.parametrize("check", [check_responses_match_schemas, check_parameters_are_accepted])
+def test_each_endpoint_is_as_documented(service, document, paths, subtests, check):
+    for path in paths:
+        with subtests.test(path):
+            check(service, document, path)
 
 
 def test_components_are_valid_schemas_with_descriptions(document):

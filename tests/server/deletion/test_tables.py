@@ -51,12 +51,14 @@ def assert_counts_agree(tenant):
     assert total("(sum(spans), sum(call_spans))", "arrivals") == total("(count(), countIf(sides != 0))", "spans_v2")
 
 
+@pytest.mark.enumerates
 def test_each_table_says_what_a_deletion_does(shared_store):
     sql = "SELECT name FROM system.tables WHERE startsWith(database, currentDatabase()) AND engine LIKE '%MergeTree'"
     assert Counter(TABLES) == Counter(row["name"] for row in shared_store.rows(f"{sql} AND name != 'shards'"))
 
 
 @pytest.mark.parametrize("use_views", [False, True], ids=["blocks", "views"])
+@pytest.mark.enumerates
 def test_marker_leaves_all_tables_and_answers_and_the_rest_stays(tenant, other, use_views):
     traffic = tenant.fill(use_views=use_views)
     roll_up(tenant.store)

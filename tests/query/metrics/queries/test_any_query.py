@@ -127,6 +127,7 @@ requests = st.one_of(
 
 
 @pytest.mark.slow
+@pytest.mark.enumerates
 @settings(max_examples=examples(400))
 @given(request=requests)
 def test_query_has_valid_response_or_error(service, schemas, request):
