@@ -17,7 +17,12 @@ from spanhouse_query.interface.promql import (
     run_query,
 )
 from spanhouse_query.interface.series import DuplicateLabels, Matrix, Steps
-from spanhouse_query.interface.tenant_data import ComputationTooLarge, TenantQueries, TooManyComputations
+from spanhouse_query.interface.tenant_data import (
+    ComputationTooLarge,
+    RequestContext,
+    TenantQueries,
+    TooManyComputations,
+)
 from spanhouse_storage import StoreError
 
 QUERY_ERRORS = (QueryError, DuplicateLabels, ComputationTooLarge, TooManyComputations, StoreError, TimeoutError)
@@ -27,15 +32,19 @@ QUERY_ERRORS = (QueryError, DuplicateLabels, ComputationTooLarge, TooManyComputa
 async def evaluate_expression(queries: TenantQueries, expr: str, steps: Steps, now: int) -> Matrix:
     """Return the series of an expression. A scalar is one series without labels. Raises one of QUERY_ERRORS."""
     with queries.context(now) as context:
-        tree = parse(expr)
-        matrix = await run_query(
-            MetricsAndAnalyses(context),
-            partial(match_groups, context.reader),
-            steps,
-            lambda evaluator: as_matrix(evaluator.evaluate(tree, steps)),
-            max_seconds=queries.store.queries.limits.seconds,
-        )
-        return cast(Matrix, hide_unknown(matrix, tree, steps, context.reader))
+        return await evaluate_in_context(context, expr, steps)
+
+
+async def evaluate_in_context(context: RequestContext, expr: str, steps: Steps) -> Matrix:
+    tree = parse(expr)
+    matrix = await run_query(
+        MetricsAndAnalyses(context),
+        partial(match_groups, context.reader),
+        steps,
+        lambda evaluator: as_matrix(evaluator.evaluate(tree, steps)),
+        max_seconds=context.reader.store.queries.limits.seconds,
+    )
+    return cast(Matrix, hide_unknown(matrix, tree, steps, context.reader))
 
 
 def as_matrix(value: Value) -> Matrix:

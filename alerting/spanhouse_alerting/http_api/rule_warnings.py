@@ -1,4 +1,4 @@
-"""Warnings about rules that miss records or spans. They are searched on request, so evaluations cost no more."""
+"""Warnings about rules that miss data, or get estimates. They are searched on request, so evaluations cost no more."""
 
 from __future__ import annotations
 
@@ -12,17 +12,18 @@ import anyio
 from anyio import to_thread
 from spanhouse_query.interface.logql import LogRange, parse_rule, rule_languages, search_pitfalls
 from spanhouse_query.interface.metric_sources import SPAN_METRICS, SpanMetrics, names_server, names_span
-from spanhouse_query.interface.promql import selectors_in
-from spanhouse_query.interface.series import Selector, collect_annotations
-from spanhouse_query.interface.tenant_data import RequestContext, TimeRange
-from spanhouse_runtime.units import HOUR_MS, HOUR_NS, MILLISECOND_NS, MINUTE_NS
+from spanhouse_query.interface.promql import find_reach, selectors_in
+from spanhouse_query.interface.series import Selector, Steps, collect_annotations
+from spanhouse_query.interface.tenant_data import RequestContext, TenantQueries, TimeRange
+from spanhouse_runtime.units import DAY_MS, HOUR_MS, HOUR_NS, MILLISECOND_NS, MINUTE_NS
 
 from spanhouse_alerting.evaluation.language import find_language
-from spanhouse_alerting.evaluation.promql import QUERY_ERRORS
+from spanhouse_alerting.evaluation.promql import QUERY_ERRORS, evaluate_in_context
 from spanhouse_alerting.files.rule_file import RuleGroup
 
 _MAX_SECONDS = 3
 _MAX_AGE = MINUTE_NS
+_SHORTEST_RETENTION = DAY_MS
 
 
 class _Search(NamedTuple):
@@ -53,7 +54,14 @@ async def find_rule_warnings(
 
 
 def _may_miss_data(expr: str) -> bool:
-    return "logql" in rule_languages(expr) or bool(_list_named_selectors(expr))
+    return (
+        "logql" in rule_languages(expr) or bool(_list_named_selectors(expr)) or _find_reach(expr) > _SHORTEST_RETENTION
+    )
+
+
+@lru_cache(maxsize=4096)
+def _find_reach(expr: str) -> int:
+    return find_reach(parse_rule(expr))
 
 
 @lru_cache(maxsize=4096)
@@ -76,11 +84,27 @@ async def _find_exceeded_budgets(context: RequestContext, expr: str) -> tuple[st
     return tuple(warning.removeprefix("PromQL warning: ") for warning in annotations.warnings)
 
 
+async def _find_expired_metrics(context: RequestContext, expr: str) -> tuple[str, ...]:
+    """Return the warnings of an evaluation, if a rule looks further back than the points of metrics."""
+    now = context.reader.now // MILLISECOND_NS
+    if now - _find_reach(expr) >= context.reader.points_start:
+        return ()
+    # Another context, so that these warnings are not those of the request.
+    queries = TenantQueries(context.reader.store, context.reader.tenant, context.settings)
+    with collect_annotations() as annotations, queries.context(now) as own_context:
+        await evaluate_in_context(own_context, expr, Steps.at(now))
+    estimates = (warning.removeprefix("PromQL warning: ") for warning in annotations.warnings)
+    return (*own_context.reader.warnings, *estimates)
+
+
 async def _search(context: RequestContext, expr: str, groups: Collection[RuleGroup]) -> tuple[str, ...]:
     if await find_language(context, expr, groups) != "logql":
-        return await _find_exceeded_budgets(context, expr)
+        return (*await _find_exceeded_budgets(context, expr), *await _find_expired_metrics(context, expr))
     tree, reader = parse_rule(expr, "logql"), context.reader
     calls = [LogRange.of(selector).call for selector in selectors_in(tree)]
     length = max([HOUR_NS, *((call.window + call.offset) * MILLISECOND_NS for call in calls)])
     reader.time_range = TimeRange(max(0, reader.now - length), reader.now)
-    return tuple({warning: None async for warning in search_pitfalls(context, tree)})
+    warnings = {warning: None async for warning in search_pitfalls(context, tree)}
+    if reader.now - length < reader.kept_from("logs"):
+        warnings["the rule looks further back than log records are stored, so it misses the earlier ones"] = None
+    return tuple(warnings)

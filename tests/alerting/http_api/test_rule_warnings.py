@@ -7,6 +7,7 @@ from spanhouse_alerting.http_api import rule_warnings
 from tests.alerting.http_api.api import MINUTE
 from tests.alerting.http_api.test_rules import RULES, put
 from tests.support.logs import logs_request, record, store_logs
+from tests.support.metrics import gauge, metrics_request, number
 from tests.support.native import require_native
 from tests.support.spans import MILLISECOND, span
 
@@ -44,3 +45,23 @@ def test_rule_that_misses_records_has_a_warning_until_a_search_shows_otherwise(a
     monkeypatch.setattr(rule_warnings, "_MAX_SECONDS", 0.01)
     monkeypatch.setattr(rule_warnings, "_search", lambda *_: anyio.sleep_forever())
     assert read_warnings(api) == warnings
+
+
+def test_rule_that_looks_further_back_than_the_retention_has_a_warning(api, monkeypatch):
+    export = metrics_request({"pay": [gauge("stock", number(1, at=time.time_ns()), unit="")]})
+    api.alerting.queries(api.tenant).store.insert_metrics(api.tenant, export.SerializeToString())
+    expressions = {
+        "Recent": "avg_over_time(stock[20d]) > 1",
+        "Estimate": "stock > stock offset 60d",
+        "Counts": "increase(logs_records_total[60d]) > 1",
+        "Records": 'sum(count_over_time({service_name="pay"} |= "a" [8d])) > 1',
+    }
+    put(api, "old", *({"alert": name, "expr": expr} for name, expr in expressions.items()))
+    monkeypatch.setattr(rule_warnings, "_MAX_SECONDS", 600)
+
+    warnings = read_warnings(api)
+
+    assert warnings.keys() == {"Estimate", "Counts", "Records"}
+    assert "an estimate from rollups by hour" in warnings["Estimate"]
+    assert "have expired (retention_minutes)" in warnings["Counts"]
+    assert "further back than log records are stored" in warnings["Records"]

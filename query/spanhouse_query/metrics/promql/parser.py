@@ -133,6 +133,13 @@ def walk(tree: nodes.Expr) -> Iterator[nodes.Expr]:
                 stack.append(outer.expr)
 
 
+def find_reach(tree: nodes.Expr) -> int:
+    """Return how many milliseconds the longest window and the largest offset of an expression look back together."""
+    windows = [node.range for node in walk(tree) if isinstance(node, nodes.MatrixSelector | nodes.SubqueryExpr)]
+    offsets = [node.offset for node in walk(tree) if isinstance(node, nodes.VectorSelector | nodes.SubqueryExpr)]
+    return max(map(milliseconds, windows), default=0) + max(map(milliseconds, offsets), default=0)
+
+
 def strip_parentheses(node: Any) -> Any:
     while isinstance(node, nodes.ParenExpr):
         node = node.expr
