@@ -77,10 +77,15 @@ class HistogramMatrix:
         """Return the matrix with a row for each time step, and a column for each series."""
         rows, steps = self.present.shape
         row, step = np.divmod(self.buckets.cell, max(steps, 1))
-        arrays = (self.present, self.count, self.sum, self.zero_count, self.zero_threshold, self.scale)
-        present, count, total, zero_count, zero_threshold, scale = (array.T.copy() for array in arrays)
-        buckets = replace(self.buckets, cell=step * rows + row)
-        return HistogramMatrix(present, count, total, zero_count, zero_threshold, scale, buckets)
+        return HistogramMatrix(
+            present=self.present.T.copy(),
+            count=self.count.T.copy(),
+            sum=self.sum.T.copy(),
+            zero_count=self.zero_count.T.copy(),
+            zero_threshold=self.zero_threshold.T.copy(),
+            scale=self.scale.T.copy(),
+            buckets=replace(self.buckets, cell=step * rows + row),
+        )
 
     def take_steps(self, steps: NDArray[np.intp]) -> HistogramMatrix:
         """Return the selected columns of the matrix in the given order. A column may occur several times."""
