@@ -13,6 +13,7 @@ from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import Locator, Page, expect
 
 from tests.support.command import RunningServer
+from tests.support.logs import logs_request, record
 from tests.support.metrics import gauge, metrics_request, number
 from tests.support.polling import eventually
 from tests.web_page.browsing import BrowserSession, wait_until_loaded
@@ -350,3 +351,18 @@ def test_saved_view_is_opened_from_the_palette_and_deleted(session: BrowserSessi
     button(page, "Delete Night shift").click()
     button(page, "Delete").click()
     expect(page.get_by_role("link", name="Night shift")).to_have_count(0)
+
+
+def test_old_data_is_marked_as_coarser_or_expired(session: BrowserSession, server: RunningServer) -> None:
+    server.export(logs_request({"cart": [record()]}))
+    metric = {"type": "metric", "title": "Chart", "metric": "room.temperature"}
+    table = {"type": "table", "title": "Table", "queries": [{"expr": "room_temperature offset 60d"}]}
+    page = open_dashboard(session, metric, table, {"type": "logs", "title": "Logs"})
+    old_range = "from=now-60d&to=now-59d"
+    page.goto(f"{page.url.partition('?')[0]}?{old_range}")
+    expect(panel(page, "Chart")).to_contain_text("Only rollups by hour remain before")
+    expect(panel(page, "Table")).to_contain_text("an estimate from rollups by hour")
+    expect(panel(page, "Logs")).to_contain_text("have expired (retention_logs)")
+    for path, option in (("traces", "spans"), ("errors", "spans"), ("logs", "logs")):
+        page.goto(f"{session.url}/{path}?{old_range}")
+        expect(page.get_by_role("main")).to_contain_text(f"have expired (retention_{option})")

@@ -68,11 +68,13 @@ interface Props<T> {
   query: QueryResult<T>;
   /** Shown while loading, in the layout of the content. */
   placeholder?: ComponentChildren;
+  /** False for a part of a page whose main result has the same warnings. */
+  showsWarnings?: boolean;
   children: (data: T) => ComponentChildren;
 }
 
 /** The state of a query: an error, a placeholder, or its data. */
-export function QueryContent<T>({ query, placeholder, children }: Props<T>) {
+export function QueryContent<T>({ query, placeholder, showsWarnings = true, children }: Props<T>) {
   const { data, error, isLoading } = query;
   return (
     <>
@@ -82,7 +84,7 @@ export function QueryContent<T>({ query, placeholder, children }: Props<T>) {
         <div class={isLoading ? "query-content stale" : "query-content"} aria-busy={isLoading}>
           {isLoading && <SlowHint />}
           <InexactCallsNotice answer={data} />
-          <WarningsNotice answer={data} />
+          {showsWarnings && <WarningsNotice answer={data} />}
           {children(data)}
         </div>
       )}

@@ -77,7 +77,7 @@ export function Facet({ signal, name, title = visibleText(name), selection, know
       <summary>{title}</summary>
       {isOpen && query.error && <p class="quiet">The values could not be counted{query.error.parameter === "group_by" ? `: ${query.error.detail}` : "."}</p>}
       {isOpen && !query.error && (
-        <QueryContent query={query} placeholder={<Placeholder height={84} />}>
+        <QueryContent query={query} placeholder={<Placeholder height={84} />} showsWarnings={false}>
           {list}
         </QueryContent>
       )}
