@@ -122,7 +122,8 @@ class SectionReader:
         start, end, read_history = self.week.start, self.week.end, self.alerting.journal.history
         versions = await read_history(self.tenant, Incident, start, end - 1, limit=_MAX_INCIDENT_VERSIONS)
         if not versions and not await read_history(self.tenant, GroupStatus, start, end - 1, limit=1):
-            raise NoData("no alert rules ran in this week")
+            has_expired = context.reader.note_expiry("alerts", start * MILLISECOND_NS)
+            raise NoData("those of this week have expired" if has_expired else "no alert rules ran in this week")
         latest = {incident.id: incident for _, incident in versions}.values()
         incidents = [item for item in latest if not item.merged_into and (item.ended_at or end) >= start]
         incidents.sort(key=lambda item: (-SEVERITIES.index(item.severity), item.started_at - (item.ended_at or end)))
