@@ -20,6 +20,7 @@ from spanhouse_server.configuration.options import Option
 from spanhouse_server.configuration.settings import OPTIONS
 from spanhouse_server.damage_monitor import DamageMetrics
 from spanhouse_server.internal_telemetry.process_metrics import ProcessMetrics
+from spanhouse_server.span_repair import SpanRepairMetrics
 
 from benchmarks.reporting import replace_block
 
@@ -54,7 +55,7 @@ def _declared(metrics: type) -> list[DeclaredMetric]:
 COLLECTOR_METRICS, QUERY_METRICS, ACCESS_METRICS, ALERTING_METRICS, GROUP_METRICS, PROCESS_METRICS = map(
     _declared, (CollectorMetrics, QueryMetrics, AccessMetrics, AlertingMetrics, GroupMetrics, ProcessMetrics)
 )
-DAMAGE_METRICS = _declared(DamageMetrics)
+DAMAGE_METRICS = _declared(DamageMetrics) + _declared(SpanRepairMetrics)
 
 
 def options() -> str:
@@ -76,7 +77,7 @@ def metrics() -> str:
         ("Collector", "`spanhouse up` and `spanhouse collector` have these metrics.", COLLECTOR_METRICS),
         ("Query service", "`spanhouse up` and `spanhouse query` have these metrics.", QUERY_METRICS),
         ("Access", "`spanhouse up`, `spanhouse query` and `spanhouse collector` have these metrics.", ACCESS_METRICS),
-        ("Damage", "The same processes have these metrics.", DAMAGE_METRICS),
+        ("Damage and repair", "The same processes have these metrics.", DAMAGE_METRICS),
         ("Alerting", "`spanhouse up` and `spanhouse query` have these metrics if `alerting` is on.", ALERTING_METRICS),
         ("Group", "`spanhouse up` with `members` and `spanhouse witness` have these metrics.", GROUP_METRICS),
         ("Process", "All processes have these metrics.", PROCESS_METRICS),

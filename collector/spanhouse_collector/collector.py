@@ -168,6 +168,11 @@ class Collector:
     def grpc_addresses(self) -> list[str]:
         return self._grpc.addresses
 
+    @property
+    def is_leading(self) -> bool:
+        """Whether this collector computes the rollups, and enforces `max_data_size`."""
+        return self._lease.is_leading
+
     def add_leader_job(self, job: BackgroundJob) -> None:
         """Run a job while this collector computes the rollups. Call this before `start`."""
         self._background_jobs[job] = (None, self._lease)

@@ -20,7 +20,7 @@ _ROOT = Path(__file__).parents[2]
 DATABASE = "spanhouse"
 ENGINES = Path(sys.prefix) / "engines"
 OLD_RELEASES = ("26.1", "26.3")
-RELEASES = (*OLD_RELEASES, "newest")
+RELEASES = (*OLD_RELEASES, "26.9", "newest")
 
 _USER_NAME = "restricted"
 _CONFIG = """<clickhouse>
@@ -45,12 +45,17 @@ _GRANTS = f"""<grants>
 </grants>"""
 
 
+def python_path(release: str, source: object = _ROOT) -> str:
+    """Return the PYTHONPATH of a process that uses this release of the engine."""
+    return os.pathsep.join(map(str, (source, ENGINES / release, ENGINES / "pyarrow")))
+
+
 class EngineServer:
     """A context manager that runs the server. release: a directory of `make test-engines`, such as `26.1`.
 
     Old releases cannot listen, so `tests.clickhouse_front` serves them. They let every user read the system tables.
     feature_tier: ClickHouse's setting `allow_feature_tier`; 2 forbids experimental and beta features.
-    other_users: the XML elements of further users, by name.
+    other_users: the XML elements of further users, by name. files: the directory with the databases.
     """
 
     def __init__(
@@ -72,8 +77,8 @@ class EngineServer:
         if release in OLD_RELEASES:
             options = [f"--path={directory}", f"--port={http}", f"--config={config}", "--memory=4000000000"]
             self._command = [sys.executable, "-m", "tests.clickhouse_front", *options]
-        paths = (ENGINES / release, ENGINES / "pyarrow", _ROOT)
-        self._environment = {**os.environ, "PYTHONPATH": os.pathsep.join(map(str, paths)), "TZ": SERVER_ZONE}
+        self._environment = {**os.environ, "PYTHONPATH": python_path(release), "TZ": SERVER_ZONE}
+        self.files = directory / ("engine" if release in OLD_RELEASES else "data")
 
     def __enter__(self) -> EngineServer:
         self._process = subprocess.Popen(
@@ -94,8 +99,8 @@ class EngineServer:
         self.__exit__()
         self.__enter__()
 
-    def open(self) -> closing[Store]:
-        config = StoreConfig(engine=ServerConfig(url=self.url, user=_USER_NAME, database=DATABASE))
+    def open(self, user: str = _USER_NAME) -> closing[Store]:
+        config = StoreConfig(engine=ServerConfig(url=self.url, user=user, database=DATABASE))
         return closing(open_store(config, create_database=True))
 
     def _responds(self) -> bool:

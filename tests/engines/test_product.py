@@ -3,8 +3,6 @@
 import time
 from dataclasses import dataclass
 from importlib.resources import files
-from pathlib import Path
-from urllib.parse import quote
 
 import anyio
 import pytest
@@ -29,7 +27,8 @@ from tests.engines.answers import (
     roll_up_metrics,
     send,
 )
-from tests.engines.engine_server import RELEASES, EngineServer
+from tests.engines.engine_server import OLD_RELEASES, RELEASES, EngineServer
+from tests.engines.routes import find_failing_routes
 from tests.engines.traffic import (
     EDGES,
     HOUR,
@@ -46,7 +45,7 @@ from tests.support.effort import IS_RELEASE
 from tests.support.engine_settings import SERVER_ZONE
 from tests.support.native import require_native
 from tests.support.polling import eventually
-from tests.support.spans import SECOND, SERVER, request, segment, span
+from tests.support.spans import SERVER, request, segment, span
 from tests.system.api import query_promql
 
 pytestmark = pytest.mark.timeout(600)
@@ -106,7 +105,7 @@ def _write_host_rules(directory):
 
 def test_engine_is_the_selected_release_and_restricts_the_user(shop):
     version = shop.store.rows("SELECT version() AS version")[0]["version"]
-    forbidden = "SELECT * FROM system.clusters" if shop.release == "newest" else "CREATE DATABASE other"
+    forbidden = "SELECT * FROM system.clusters" if shop.release not in OLD_RELEASES else "CREATE DATABASE other"
 
     assert version.startswith(f"{shop.release}.") or shop.release == "newest"
     with pytest.raises(StoreError, match="lacks a privilege"):
@@ -179,7 +178,7 @@ def test_promql_reads_stored_metrics(shop, query, value):
 
 def test_time_series_functions_are_probed_once_and_used_where_allowed(shop):
     query_promql(shop.server, "min_over_time(stock[7m])")
-    is_available = shop.release == "newest" and not shop.forbids_previews
+    is_available = shop.release not in OLD_RELEASES and not shop.forbids_previews
 
     assert shop.server.log.count("forbids its time series functions") == (0 if is_available else 1)
 
@@ -211,17 +210,8 @@ def test_dashboards_users_and_tokens_are_stored(shop):
 
 def test_routes_find_the_data(shop):
     eventually(lambda: calls_by_edge(shop.server) == dict.fromkeys(EDGES, ORDERS))
-    failures = []
-    for line in Path(__file__).with_name("routes.txt").read_text().splitlines():
-        if line and not line.startswith("#"):
-            end = time.time_ns() // SECOND
-            expected, _, path = line.replace("TRACE", shop.trace_id).partition(" ")
-            path = path.replace("RANGE", f"start={end - 3 * 3600}&end={end}")
-            status, body = shop.server.get(quote(path.strip(), safe="/?&=[]%"))
-            if status != 200 or expected.encode() not in body:
-                failures.append((path.strip(), status, body[:400]))
 
-    assert failures == []
+    assert find_failing_routes(shop.server, shop.trace_id, time.time_ns()) == []
 
 
 def test_important_traces_are_copied_and_read(shop):

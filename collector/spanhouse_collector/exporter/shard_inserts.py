@@ -167,6 +167,7 @@ class ShardInserts:
             if may_have_forgotten(self._signal, self._store, age, numbers):
                 # The exporter then checks what the shard has of the segment.
                 return StoreError("other collectors have stored so much that the shard may not recognize a repetition")
+            blocks[:] = self._store.blocks_to_insert(blocks, age, insert.shard)
             while blocks:
                 self._store.insert_block(*blocks[0], insert.token, self._signal.storage_signal, insert.shard)
                 del blocks[0]

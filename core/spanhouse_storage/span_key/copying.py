@@ -2,7 +2,7 @@
 
 A pass counts the spans of each WAL segment in both tables, for one day after the other. Suppose that the source has 50
 spans of segment A and 70 of B, and the target has 50 of A. Then B is copied. If the target had 20 of B, because
-somebody has deleted from the source or a statement was cut short, the day is dropped from the target and copied again.
+somebody has deleted from the source or a statement was cut short, the day is deleted from the target and copied again.
 Spans stay on their shard, because other tables count them there.
 """
 
@@ -85,8 +85,10 @@ class SpanCopy:
             condition, differences = await self._compare(day, TABLE, COPY)
             if any(difference.in_target for difference in differences):
                 await before_change()
-                await self._drop_from_copy(day)
+                await self._delete_from_copy(day)
                 condition, differences = await self._compare(day, TABLE, COPY)
+            if any(difference.in_target for difference in differences):
+                raise StoreUnavailable(f"a server has not yet deleted the day {day} from {COPY}")
             if not differences:
                 self._equal_versions[day] = version
                 continue
@@ -100,7 +102,7 @@ class SpanCopy:
     async def complete_table(self) -> bool:
         """After the exchange, add the segments that only the former table has. Return whether there were none.
 
-        The table is in use now, so nothing may be dropped from it.
+        The table is in use now, so nothing may be deleted from it.
         """
         is_complete = True
         for day, version in sorted((await self._find_changed_days(COPY, TABLE)).items(), reverse=True):
@@ -153,9 +155,10 @@ class SpanCopy:
         rows = f"SELECT * FROM {self._rows(source)} WHERE {condition} AND {in_batch}"
         await self._pool.execute(f"INSERT INTO {destination} {rows}", settings=settings)
 
-    async def _drop_from_copy(self, day: str) -> None:
-        statement = f"ALTER TABLE {local_name(self._layout, COPY)} DROP PARTITION ID {literal(day)}"
-        await self._pool.execute(statement, settings={"max_partition_size_to_drop": 0, "alter_sync": 2})
+    async def _delete_from_copy(self, day: str) -> None:
+        # A `Replicated` database would not pass DROP PARTITION on to the other shards.
+        table = local_name(self._layout, COPY)
+        await self._pool.execute(f"ALTER TABLE {table} DELETE IN PARTITION ID {literal(day)} WHERE true")
 
     async def _wait_for_replicas(self, table: str) -> None:
         if self._layout.is_cluster and not await self._pool.wait_for_replicas(table, _REPLICA_SECONDS):

@@ -56,7 +56,7 @@ async def has_space_now(pool: QueryPool, layout: Layout) -> bool:
 
     If not, copied days are still on their way to cold storage. Raises NoSpace if waiting for this would not help.
     """
-    server = "getMacro('replica')" if layout.is_cluster else "hostName()"
+    server = "getMacro('shard') || '/' || getMacro('replica')" if layout.is_cluster else "hostName()"
     sql = _PARTITIONS.format(server=server, database=literal(layout.shard_database))
     disks: dict[tuple[str, str], _Disk] = defaultdict(_Disk)
     largest_day = 0

@@ -18,6 +18,7 @@ from spanhouse_storage.cluster.health import find_shard_error
 from spanhouse_storage.errors import PartUnreadable
 from spanhouse_storage.tenant import OWN_TENANT
 from spanhouse_storage.usage import read_partitions, summarize_usage
+from spanhouse_storage.versions import warning_for_version
 from starlette.responses import Response
 
 from spanhouse_query.alerts_source import AlertsSource
@@ -124,6 +125,11 @@ class StoreStatus(BaseModel):
     damaged_parts: list[DamagedPart] | None = Field(
         default=None, description="Null without any, and for clients that get no totals."
     )
+    warnings: list[str] | None = Field(
+        default=None,
+        description="Sentences about the version of ClickHouse and the repair of stored spans, each with its remedy. "
+        "Null without any, and for clients that get no totals.",
+    )
     history_since: str | None = Field(
         default=None,
         description="While `spanhouse promote` copies the history: the time from which it is complete, nanoseconds "
@@ -173,6 +179,8 @@ async def status(process: Process, context: RequestContext, parameters: NoParame
     if context.may(Action.READ, OWN_TENANT):
         store |= await _read_contents(context.reader) | {"max_data_size": context.settings.max_data_size}
         store["damaged_parts"] = list(map(describe_part, context.reader.store.damage.entries)) or None
+        warnings = (warning_for_version(store["engine"]), context.reader.store.span_key.warning)
+        store["warnings"] = list(filter(None, warnings)) or None
         if collector and "native" in collector:
             collector["native"] = native.status(with_paths=context.origin.may_see_paths)
     else:

@@ -75,6 +75,8 @@ def _format_status(server: Server, ready: bool, document: Mapping[str, Any]) -> 
     for name, value in _flatten(document):
         if name == "store.damaged_parts":
             rows += [("damage", f"{part['message']}; run `spanhouse verify`") for part in value]
+        elif name == "store.warnings":
+            rows += [("warning", warning) for warning in value]
         else:
             rows += map(_format_replica, value) if name == "store.replicas" else [(name, _format_value(name, value))]
     return format_table(rows)

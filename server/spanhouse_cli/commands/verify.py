@@ -32,12 +32,16 @@ def verify(configuration: Configuration, repair: bool, discard: bool, yes: bool,
     """Find damaged files of the store, and set them aside.
 
     The command compares all parts with their checksums, also while Spanhouse runs. Without --repair or --discard, exit
-    code 1 means that parts are damaged. With them, it asks before it deletes files or takes access away.
+    code 1 means that parts are damaged, or depend on the version of ClickHouse. With them, it asks before it deletes
+    files or takes access away.
     """
     say = report if as_json else echo_line
     with _connect(configuration) as run:
         answer = run("check")
         _describe(answer, say)
+        format_problems = answer.get("format_problems", [])  # a server of 0.5.0 does not look for them
+        for problem in format_problems:
+            say(problem)
         if answer["damaged_parts"] and (repair or discard):
             answer = _repair(answer, run, say, discard=discard, asks=not yes)
     if as_json:
@@ -46,6 +50,8 @@ def verify(configuration: Configuration, repair: bool, discard: bool, yes: bool,
         needs_repair = answer["consequences"] or any(part["state"] == "unreadable" for part in answer["damaged_parts"])
         remedy = "run `spanhouse verify --repair`" if needs_repair else "accept this with `spanhouse verify --discard`"
         raise CommandError(f"the store has damaged parts; check the disk, and restore a backup or {remedy}")
+    if format_problems and not (repair or discard):
+        raise CommandError("the stored data depends on the version of ClickHouse")
 
 
 @contextmanager

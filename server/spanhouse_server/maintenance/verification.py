@@ -17,6 +17,7 @@ from spanhouse_storage import Store
 from spanhouse_storage.damage.checks import LIMITS, check_parts, read_parts
 from spanhouse_storage.damage.repair import discard, set_aside
 from spanhouse_storage.damage.server_parts import read_server_damage
+from spanhouse_storage.span_key.examination import find_format_problems
 from starlette.responses import Response
 
 from spanhouse_server.maintenance.maintenance import PROGRESS_MEDIA_TYPES, Maintenance, Report
@@ -37,6 +38,9 @@ class Verification(Answer):
 
     checked_parts: int | None = Field(description="Null for other actions than `check`, and on a cluster.")
     damaged_parts: list[DamagedPart]
+    format_problems: list[str] = Field(
+        description="Intact data that depends on another version of ClickHouse, with the remedy. Only for `check`."
+    )
     consequences: list[str] = Field(description="What a repair would do to users and tokens.")
 
 
@@ -49,7 +53,7 @@ async def verify_store(
 
 async def verify(request: VerificationRequest, store: Store, report: Report) -> Verification:
     """Check or repair a store of any schema. Raises StoreError."""
-    register, checked_parts = store.damage, None
+    register, checked_parts, format_problems = store.damage, None, []
     with closing(store.open_pool(1, LIMITS)) as pool:
         if not store.is_embedded:
             await read_server_damage(store, pool)
@@ -58,14 +62,17 @@ async def verify(request: VerificationRequest, store: Store, report: Report) -> 
             access = [damage for damage in register.entries if damage.endangers_access]
             await withdraw_access(pool, {damage.part.table for damage in access})
             await discard(store, pool, register.entries if request.action == "discard" else access)
-        elif not store.layout.is_cluster:
-            parts = await read_parts(pool)
-            await check_parts(store, pool, parts, report)
-            checked_parts = len(parts)
+        else:
+            if not store.layout.is_cluster:
+                parts = await read_parts(pool)
+                await check_parts(store, pool, parts, report)
+                checked_parts = len(parts)
+            format_problems = await find_format_problems(store, pool)
     tables = sorted({damage.part.table for damage in register.entries if damage.endangers_access})
     return Verification(
         checked_parts=checked_parts,
         damaged_parts=list(map(describe_part, register.entries)),
+        format_problems=format_problems,
         consequences=[CONSEQUENCES[table] for table in tables],
     )
 

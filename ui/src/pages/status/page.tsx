@@ -19,6 +19,11 @@ export function StatusPage() {
       {({ ingest, receiving, store }) => (
         <div class="stack">
           {store.damaged_parts && <DamagedParts parts={store.damaged_parts} />}
+          {store.warnings?.map((warning) => (
+            <p key={warning} class="notice caution" role="status">
+              {warning}
+            </p>
+          ))}
           <ReducedModeNotice ingest={ingest} />
           {store.spans !== null && (
             <div class="tiles">

@@ -1,0 +1,50 @@
+"""The answers to the routes in routes.txt."""
+
+from pathlib import Path
+from urllib.parse import quote, unquote, urlencode
+
+from tests.support.spans import SECOND
+from tests.system.earlier_answers.comparison import compare, read_json
+from tests.system.earlier_answers.requests import resolve
+
+# These describe the process or the present, whatever range is requested.
+_NOT_COMPARED = (
+    *("/metrics", "/api/v1/status", "/api/v1/compliance", "/api/v1/weekly-report"),
+    *("/api/v1/services/shop/health", "/api/v1/metrics/trend"),
+)
+
+
+def find_failing_routes(server, trace_id, now):
+    """Return the routes that fail, or lack their text. now: unix nanoseconds."""
+    failures = []
+    for route, expected in _read_routes(trace_id, now):
+        status, body = server.get(quote(route, safe="/?&=[]%"))
+        if status != 200 or expected.encode() not in body:
+            failures.append((route, status, body[:400]))
+    return failures
+
+
+def read_answers(server, trace_id, end, sent_at):
+    """Return the answer of each route for ranges with this end. sent_at: precedes all data's arrival."""
+    openapi, answers = server.get_json("/openapi.json"), {}
+    for route, expected in _read_routes(trace_id, end):
+        path, parameters = resolve(unquote(route), openapi, end)
+        status, body = server.get(f"{path}?{urlencode(parameters)}")
+        assert status == 200, (route, body)
+        assert expected.encode() in body, (route, body)
+        if path not in _NOT_COMPARED:
+            answers[route] = read_json(body.decode(), sent_at)
+    return answers
+
+
+def find_differences(expected, answers):
+    differences = (each for route in expected for each in compare(expected[route], answers[route], route))
+    return [str(each) for each in differences if ".meta.live" not in each.path]  # the minutes without a rollup
+
+
+def _read_routes(trace_id, now):
+    end = now // SECOND
+    for line in Path(__file__).with_name("routes.txt").read_text().splitlines():
+        if line and not line.startswith("#"):
+            expected, _, route = line.replace("TRACE", trace_id).partition(" ")
+            yield route.strip().replace("RANGE", f"start={end - 3 * 3600}&end={end}"), expected
