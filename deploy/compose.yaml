@@ -35,7 +35,7 @@ x-options: &options
 
 services:
   clickhouse:
-    image: docker.io/clickhouse/clickhouse-server:26.9
+    image: docker.io/clickhouse/clickhouse-server:26.12
     restart: unless-stopped
     environment:
       CLICKHOUSE_DB: spanhouse

@@ -41,6 +41,6 @@ images:
 - name: spanhouse
   newTag: 0.5.0
 - name: docker.io/clickhouse/clickhouse-server
-  newTag: "26.9"
+  newTag: "26.12"
 - name: docker.io/clickhouse/clickhouse-keeper
-  newTag: "26.9"
+  newTag: "26.12"

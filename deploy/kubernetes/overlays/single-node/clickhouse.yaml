@@ -27,7 +27,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: clickhouse
-        image: docker.io/clickhouse/clickhouse-server:26.9
+        image: docker.io/clickhouse/clickhouse-server:26.12
         env:
         - name: CLICKHOUSE_DB
           value: spanhouse
