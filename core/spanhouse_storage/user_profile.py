@@ -28,7 +28,7 @@ from spanhouse_storage.client_settings import (
 from spanhouse_storage.config import ServerConfig
 from spanhouse_storage.engine import Settings
 from spanhouse_storage.errors import StoreError, is_unsupported
-from spanhouse_storage.sql import settings_clause
+from spanhouse_storage.sql import identifier, literal
 
 logger = logging.getLogger(__name__)
 
@@ -142,14 +142,17 @@ class UserProfile:
 
 def _find_forbidden(client: Client, settings: Settings) -> Settings:
     """Ask the server, because constraints are not its only reason: it can also forbid all beta settings."""
-    if _is_allowed(client, settings):
+    if not settings or _is_allowed(client, settings):
         return {}
     return {name: value for name, value in settings.items() if not _is_allowed(client, {name: value})}
 
 
 def _is_allowed(client: Client, settings: Settings) -> bool:
+    # On 26.3, `limit` and `offset` accept no number in quotes.
+    values = {name: literal(value) if isinstance(value, str) else value for name, value in settings.items()}
+    assignments = ", ".join(f"{identifier(name)} = {value}" for name, value in values.items())
     try:
-        client.raw_query(f"SELECT 1 {settings_clause(settings)}", fmt="Null")
+        client.raw_query(f"SELECT 1 SETTINGS {assignments}", fmt="Null")
     except ClickHouseError as error:
         if not is_unsupported(error):
             raise

@@ -66,15 +66,19 @@ def read_settings_of_all_clients(store):
     pools = (store.queries, store.open_pool(1, QueryLimits()))
     with store._loader(TRACES, "test", Shard()) as loader:
         results = [store.rows(SETTINGS), loader.query(SETTINGS).named_results(), *map(read_in_pool, pools)]
-    return [by_name(rows) | {"log_comment": ""} for rows in results]
+    # The number of threads is shown as `2` or `auto(2)`.
+    return [by_name(rows) | {"log_comment": "", "max_threads": ""} for rows in results]
 
 
 def test_all_clients_have_the_settings_of_a_user_without_a_profile(server):
     with server.open("plain") as plain, server.open("changed") as changed:
         pairs = zip(read_settings_of_all_clients(changed), read_settings_of_all_clients(plain), strict=True)
+        defaults = by_name(plain.rows("SELECT name, `default` AS value FROM system.settings"))
 
     for settings, expected in pairs:
-        assert settings.items() ^ expected.items() == set()
+        # Unlike a server, this engine changes a few defaults for all users, which a reset of `compatibility` undoes.
+        assert settings.items() - expected.items() - defaults.items() == set()
+        assert {name: settings[name] for name in CHANGED} == {name: expected[name] for name in CHANGED}
         assert settings["async_insert"] == "0"
 
 

@@ -1,18 +1,16 @@
 """The whole product, as a ClickHouse user whose profile changes the meaning of SQL and limits the resources."""
 
 import time
-from pathlib import Path
-from urllib.parse import quote
 
 import pytest
 
 from tests.cluster.services import running_query_service
 from tests.engines.answers import QUIET, calls_by_edge, count_rolled_up, send
+from tests.engines.routes import find_failing_routes
 from tests.engines.traffic import EDGES, HOUR, MINUTE, order_logs, orders, overloaded_host, shop_metrics
 from tests.support.command import FREE_PORTS, run_command, running_server
 from tests.support.polling import eventually
 from tests.support.profile_server import ProfileServer, elements, fixed
-from tests.support.spans import SECOND
 from tests.system.api import query_promql
 
 pytestmark = pytest.mark.slow
@@ -40,17 +38,6 @@ def clickhouse(tmp_path_factory):
         yield server
 
 
-def find_failing_routes(server, trace_id):
-    end = time.time_ns() // SECOND
-    lines = (Path(__file__).parents[1] / "engines/routes.txt").read_text().splitlines()
-    for line in filter(lambda line: line and not line.startswith("#"), lines):
-        expected, _, path = line.replace("TRACE", trace_id).partition(" ")
-        path = path.replace("RANGE", f"start={end - 3 * 3600}&end={end}").strip()
-        status, body = server.get(quote(path, safe="/?&=[]%"))
-        if status != 200 or expected.encode() not in body:
-            yield path, status, body[:400]
-
-
 def test_data_is_stored_rolled_up_and_found(clickhouse, tmp_path):
     now = time.time_ns()
     starts = (now - 3 * MINUTE, now - 4 * MINUTE, now - 5 * MINUTE, now - 2 * HOUR)
@@ -64,7 +51,7 @@ def test_data_is_stored_rolled_up_and_found(clickhouse, tmp_path):
             eventually(lambda: count_rolled_up(store, "service_edges_1m"))
 
         assert [value for _, value in query_promql(server, "sum by (job) (rate(sales_total[5m]))")] == [2]
-        assert list(find_failing_routes(server, trace_id)) == []
+        assert find_failing_routes(server, trace_id, time.time_ns()) == []
         assert [warning for warning in server.warnings if "setting" in warning.lower()] == []
 
 
