@@ -143,6 +143,7 @@ def names_expiry(response):
     return "have expired (retention_" in (response.text if response.is_error else response.headers.get("Warning", ""))
 
 
+@pytest.mark.enumerates
 def test_every_route_with_a_time_has_data_or_says_why_not(aged):
     recent = {"from": "now-3d"}
     values = VALUES | {
