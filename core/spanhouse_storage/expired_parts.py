@@ -1,6 +1,6 @@
 """Deletion of the parts whose rows have all expired, which works on a full disk.
 
-ClickHouse applies a new TTL by a mutation, which needs as much free space as each part has. Dropping a part needs none.
+ClickHouse applies a new TTL by a mutation, which needs as much free space as each part has. Dropping needs only 1 MiB.
 With a period of three days, at noon on January 10, the partitions up to January 6 are dropped as a whole. Of January 7,
 only the parts that end before noon go, by their names, because a late insert may add newer rows to that partition.
 """

@@ -52,6 +52,13 @@ def apply_retention(store: Store, retention: Retention) -> list[str]:
         return _set_ttls(store, _read_tables(store), ttls, retention.cold, keeper.hold)
 
 
+def drop_expired_data(store: Store, retention: Retention) -> None:
+    """Free the space of what has expired by a retention, without changing a table. This works with any schema."""
+    clauses = ttl_clauses(retention)
+    ttls = {table: replace(rules, expiry=clauses[table]) for table, rules in read_ttls(store).items()}
+    drop_expired_parts(store, ttls, int(time.time()))
+
+
 def read_ttls(store: Store) -> dict[str, TtlRules]:
     """Return the rules of the existing tables to which the retention applies."""
     return {table: TtlRules.parse(row["ttl"]) for table, row in _read_tables(store).items() if table in TTLS}

@@ -15,6 +15,7 @@ from spanhouse_runtime.clock_steps import ClockWatch, warn_of_setback
 from spanhouse_runtime.periodic import Job
 from spanhouse_storage import (
     DataDirectory,
+    Migration,
     QueryTimeout,
     Retention,
     Store,
@@ -26,9 +27,9 @@ from spanhouse_storage import (
     open_store,
 )
 from spanhouse_storage.cold_storage import check_cold_storage
-from spanhouse_storage.errors import code_of
+from spanhouse_storage.errors import DiskFull, code_of
 from spanhouse_storage.expiry import Expiry, end_hold_if_full
-from spanhouse_storage.retention import read_ttls
+from spanhouse_storage.retention import drop_expired_data, read_ttls
 from spanhouse_storage.secret_keys import UnreadableSecret
 from spanhouse_storage.size_limit.cutoffs import correct_cutoff, load_cutoff
 from spanhouse_storage.size_limit.part_settings import reset_parts
@@ -88,14 +89,14 @@ def prepare_for_inserts(store: Store, settings: Settings, stack: AsyncExitStack)
         check_schema(store)
         _begin_retention(store, retention(settings), stack)
         return
-    migrations = migrate(store, retention=retention(settings))
+    end_hold_if_full(store, _min_free_bytes(settings))
+    migrations = _migrate(store, retention(settings))
     if migrations and migrations[0].version == 1:
         logger.info("created the database schema (version %d)", migrations[-1].version)
         apply_retention(store, retention(settings))
         return
     for migration in migrations:
         logger.info("applied migration %d (%s)", migration.version, migration.name)
-    end_hold_if_full(store, _min_free_bytes(settings))
     if not (store.expiry_hold and store.expiry_hold.is_active()):  # otherwise `follow_clock` does it later
         _begin_retention(store, retention(settings), stack)
 
@@ -162,6 +163,15 @@ async def follow_size_limit(store: Store, settings: Settings, tasks: BackgroundT
         tasks.start(Job(task, follow).repeat(seconds=_CUTOFF_SECONDS), task)
     elif collects:
         await Job("undo the table settings of max_data_size", lambda: reset_parts(store)).attempt()
+
+
+def _migrate(store: Store, limits: Retention) -> list[Migration]:
+    try:
+        return migrate(store, retention=limits)
+    except DiskFull:
+        logger.warning("the disk is too full to upgrade the schema; dropping expired data, and trying again")
+        drop_expired_data(store, limits)
+        return migrate(store, retention=limits)
 
 
 def _min_free_bytes(settings: Settings) -> int:

@@ -31,7 +31,7 @@ def keep_longer_periods(store: Store, settings: Settings) -> Settings:
         limits = [getattr(settings, coarser) for finer, coarser in RETENTION_ORDER if finer == option]
         seconds = min([stored.get(period, 0), *filter(None, limits)])
         if option not in settings.chosen_options and seconds > getattr(settings, option):
-            settings = replace(settings, **{option: seconds})  # type: ignore[arg-type]  # each period is an int
+            settings = replace(settings, **{option: seconds})
     return settings
 
 

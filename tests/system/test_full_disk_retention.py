@@ -6,10 +6,15 @@ import shlex
 import shutil
 import signal
 import time
+from contextlib import AsyncExitStack
 from pathlib import Path
 
 import pytest
+from spanhouse_server.configuration.settings import Settings
+from spanhouse_server.store_setup import prepare_for_inserts
+from spanhouse_storage import check_schema
 from spanhouse_storage.expiry_hold import ExpiryHold
+from spanhouse_storage.migrations import _record, known_migrations
 from spanhouse_storage.retention import read_unfinished_changes
 from spanhouse_storage.spare_space import SPARE_BYTES
 
@@ -99,6 +104,20 @@ def test_mutation_that_an_earlier_version_has_left_is_no_obstacle(full_disk, emb
         assert read_unfinished_changes(store)
 
     assert_recovers(full_disk, "--retention-spans=3d")
+
+
+@pytest.mark.not_on_cluster
+def test_expired_data_makes_room_for_a_migration(full_disk, embedded_stores, caplog):
+    with embedded_stores.reopen(full_disk / "engine") as store:
+        store.command("TRUNCATE TABLE schema_migrations")
+        _record(store, known_migrations()[:-1])
+        fill(full_disk, free=MIB // 2)  # as if a merge took what the start has released
+
+        prepare_for_inserts(store, Settings(retention_spans=3 * DAY), AsyncExitStack())
+
+        assert "too full to upgrade" in caplog.text
+        check_schema(store)
+        assert store.rows("SELECT count() AS spans FROM all_spans") == [{"spans": 2 * SPANS}]
 
 
 def test_full_disk_does_not_wait_for_the_hold_after_a_downtime(full_disk):
