@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from spanhouse_runtime.units import DAY_S
+from spanhouse_runtime.units import DAY_NS, DAY_S, SECOND_NS
 
 from spanhouse_storage.secret_keys import SecretKeys
 
@@ -57,6 +58,7 @@ class Retention:
     important: for the copies of important traces and their log records.
     shorter_points: for the metric points that have rollups, if they stay shorter than `minutes`.
     cold: where old spans and logs move. Without it, the tables keep their storage policy and their moves.
+    cutoffs: by the name of a period, the unix seconds before which it had deleted data when it was raised.
     """
 
     spans: int = 7 * DAY_S
@@ -69,6 +71,14 @@ class Retention:
     important: int = 30 * DAY_S
     shorter_points: int | None = None
     cold: ColdStorage | None = None
+    cutoffs: Mapping[str, int] = field(default_factory=dict, hash=False)
+
+    def kept_from(self, period: str, now: int) -> int:
+        """Return the time before which the data of a period may be deleted, or 0. Times are unix nanoseconds."""
+        seconds: int | None = getattr(self, period)
+        by_age = 0 if seconds is None else now - seconds * SECOND_NS
+        by_cutoff = min(self.cutoffs.get(period, 0) * SECOND_NS, now - DAY_NS)  # the clock may have been ahead
+        return max(0, by_age, by_cutoff)
 
     @property
     def points(self) -> int:

@@ -111,6 +111,7 @@ TABLES = {
     "rollups_accepted": Entry(_EVERYWHERE, None, State.JOURNAL),
     "edge_progress": Entry(_EVERYWHERE, None, State.PROGRESS),
     "size_cutoffs": Entry(_EVERYWHERE, None, State.PROGRESS),
+    "retention_cutoffs": Entry(_EVERYWHERE, None, State.PROGRESS),
     "deletions": Entry(_EVERYWHERE, None, State.PROGRESS),
     "deletion_references": Entry(_EVERYWHERE, None, State.PROGRESS),
     # History, in the order in which each period is copied. Rows that announce others come after these.
@@ -200,7 +201,7 @@ TABLES = {
 }
 
 SPANS_COPY = "spans_v2_copy"
-"""A table that exists only while `span_key` repairs the spans of a server."""
+"""A table that exists only while `span_repair` repairs the spans of a server."""
 
 PLACEMENTS = {name: entry.placement for name, entry in TABLES.items()}
 TTLS = {name: entry.ttl for name, entry in TABLES.items() if entry.ttl}
@@ -230,7 +231,7 @@ DELETIONS = {
     Deletion.NOTHING: (
         *("schema_migrations", "shards", "deletions", "deletion_references", "leases", "edge_progress"),
         *("access_users", "access_tokens", "audit_log", "documents", "check_definitions", "alert_acts"),
-        *("rollups_sent", "rollups_accepted", "size_cutoffs"),
+        *("rollups_sent", "rollups_accepted", "size_cutoffs", "retention_cutoffs"),
     ),
     Deletion.QUOTES: ("alert_changes",),
     # In the order of deletion. Copies and rollups come after their sources, from which they could be created again.

@@ -130,6 +130,7 @@ def retention(settings: Settings) -> Retention:
         important=settings.retention_important,
         shorter_points=settings.retention_points,
         cold=cold if cold.policy else None,
+        cutoffs=settings.retention_cutoffs,
     )
 
 

@@ -8,7 +8,7 @@ import threading
 import time
 from collections.abc import Awaitable, Callable
 from concurrent.futures import Future, wait
-from contextlib import AsyncExitStack
+from contextlib import AsyncExitStack, suppress
 
 from spanhouse_runtime.background import BackgroundTasks
 from spanhouse_runtime.clock_steps import ClockWatch, warn_of_setback
@@ -30,6 +30,7 @@ from spanhouse_storage.cold_storage import check_cold_storage
 from spanhouse_storage.errors import DiskFull, code_of
 from spanhouse_storage.expiry import Expiry, end_hold_if_full
 from spanhouse_storage.retention import drop_expired_data, read_ttls
+from spanhouse_storage.retention_cutoffs import record_cutoffs
 from spanhouse_storage.secret_keys import UnreadableSecret
 from spanhouse_storage.size_limit.cutoffs import correct_cutoff, load_cutoff
 from spanhouse_storage.size_limit.part_settings import reset_parts
@@ -39,7 +40,7 @@ from spanhouse_server.component_config import retention, store_config
 from spanhouse_server.configuration.settings import Settings
 from spanhouse_server.errors import ConfigurationError
 from spanhouse_server.shutdown import Shutdown
-from spanhouse_server.stored_retention import keep_longer_periods, report_kept_periods
+from spanhouse_server.stored_retention import keep_longer_periods, report_kept_periods, with_cutoffs
 
 logger = logging.getLogger("spanhouse")
 
@@ -74,7 +75,7 @@ async def choose_periods(store: Store, settings: Settings) -> Settings:
     """Return the settings with the periods of retention that apply to this store. Raises StoreError."""
     effective = await asyncio.to_thread(keep_longer_periods, store, settings)
     report_kept_periods(settings, effective)
-    return effective
+    return await asyncio.to_thread(with_cutoffs, store, effective)
 
 
 async def prepare_cold_storage(store: Store, settings: Settings) -> None:
@@ -221,6 +222,8 @@ def _apply_until_done(store: Store, limits: Retention, stopping: threading.Event
 
 def _set_retention(store: Store, limits: Retention) -> None:
     is_restored = store.is_embedded and any(rules.is_postponed for rules in read_ttls(store).values())
+    with suppress(DiskFull):  # the new periods may free the disk
+        record_cutoffs(store, limits.cutoffs)
     tables = apply_retention(store, limits)
     if is_restored:
         logger.info("the retention options now apply to the restored data")

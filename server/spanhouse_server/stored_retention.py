@@ -12,8 +12,10 @@ from dataclasses import replace
 from spanhouse_runtime.units import format_duration_s
 from spanhouse_storage import Store
 from spanhouse_storage.retention import read_periods
+from spanhouse_storage.retention_cutoffs import find_new_cutoffs, read_cutoffs
 from spanhouse_storage.tables import Period
 
+from spanhouse_server.component_config import retention
 from spanhouse_server.configuration.loading import RETENTION_ORDER
 from spanhouse_server.configuration.settings import Settings
 
@@ -33,6 +35,13 @@ def keep_longer_periods(store: Store, settings: Settings) -> Settings:
         if option not in settings.chosen_options and seconds > getattr(settings, option):
             settings = replace(settings, **{option: seconds})
     return settings
+
+
+def with_cutoffs(store: Store, settings: Settings) -> Settings:
+    """Return the settings with what shorter periods have deleted. Blocks, and raises StoreError."""
+    stored, new = read_cutoffs(store), find_new_cutoffs(store, retention(settings))
+    cutoffs = {period: max(stored.get(period, 0), new.get(period, 0)) for period in stored | new}
+    return replace(settings, retention_cutoffs=cutoffs)
 
 
 def report_kept_periods(configured: Settings, effective: Settings) -> None:

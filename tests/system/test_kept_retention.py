@@ -1,4 +1,4 @@
-"""A start that does not set a period of retention, on a store that has a longer one."""
+"""A start whose periods of retention are not set, or are longer than those of its store."""
 
 import time
 from dataclasses import replace
@@ -52,6 +52,28 @@ def test_old_spans_stay_and_are_found_until_a_start_sets_a_shorter_period(tmp_pa
 
     with running_server("up", data, *QUIET, "--retention-spans=7d") as server:
         assert (server.get_json("/api/v1/status")["store"]["spans"], server.warnings) == (0, [])
+
+
+def test_raised_periods_do_not_expect_what_the_shorter_ones_have_deleted(tmp_path):
+    data, old = tmp_path / "data", span(kind=SERVER, start=time.time_ns() - 20 * DAY * SECOND)
+    old_range = {"from_": "now-21d", "to": "now-19d"}
+    with running_server("up", data, *QUIET, "--retention-spans=30d") as server:
+        server.export(request({"web": [old]}))
+        eventually(lambda: server.get_json("/api/v1/traces", **old_range)["traces"])
+        assert server.stop() == 0
+    with running_server("up", data, *QUIET, "--retention-spans=7d", "--retention-minutes=7d") as server:
+        assert server.stop() == 0
+
+    for _ in range(2):  # the second start finds the longer periods in the tables
+        with running_server("up", data, *QUIET, "--retention-spans=30d", "--retention-minutes=30d") as server:
+            search = server.get_json("/api/v1/traces", **old_range)
+            services = server.get_json("/api/v1/services", **old_range)
+            assert server.stop() == 0
+
+        assert search["traces"] == []
+        assert "have expired (retention_spans)" in search["meta"]["warnings"][0]
+        assert [service["requests"] for service in services["services"]] == [1]
+        assert "minute" not in services["meta"]["tiers"]
 
 
 def test_only_periods_that_are_not_set_follow_the_store(empty_store):

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import Literal
 
-from spanhouse_runtime.units import SECOND_NS
 from spanhouse_storage import Retention
 
 from spanhouse_query.store_access.time_range import format_instant
@@ -30,8 +29,8 @@ _KINDS: dict[DataKind, tuple[str, str]] = {
 
 def expiry_by_age(kind: DataKind, retention: Retention, now: int) -> int:
     """Return the time before which some data may be deleted by its age, in nanoseconds since 1970, or 0."""
-    seconds: int | None = getattr(retention, _KINDS[kind][1])
-    return 0 if seconds is None else max(0, now - seconds * SECOND_NS)
+    _, period = _KINDS[kind]
+    return retention.kept_from(period, now)
 
 
 def describe_expiry(kind: DataKind, kept_from: int, *, is_by_size: bool) -> str:

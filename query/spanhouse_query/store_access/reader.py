@@ -21,7 +21,7 @@ from spanhouse_query.store_access.expiry import DataKind, describe_expiry, expir
 from spanhouse_query.store_access.free_memory import require_memory
 from spanhouse_query.store_access.inexact_calls import InexactCalls
 from spanhouse_query.store_access.query_cache import QueryCache, TenantCache
-from spanhouse_query.store_access.tiers import TierName, metrics_retention_start
+from spanhouse_query.store_access.tiers import TierName
 from spanhouse_query.store_access.time_range import MAX_STORED_TIME, TimeRange
 from spanhouse_query.tracer import tracer
 
@@ -226,8 +226,8 @@ class Reader:
         self.now = now
         self._retention = retention
         self.points_start = self.kept_from("points") // MILLISECOND_NS
-        self.minutes_start = metrics_retention_start(retention.minutes, now) if retention else 0
-        self.hours_start = metrics_retention_start(retention.hours, now) if retention else 0
+        self.minutes_start = retention.kept_from("minutes", now) // MILLISECOND_NS if retention else 0
+        self.hours_start = retention.kept_from("hours", now) // MILLISECOND_NS if retention else 0
         self.spans_start = self.kept_from("spans")
         self.warnings: list[str] = []
         self._expired_before: int | None = None

@@ -45,18 +45,13 @@ TierPredicate = Callable[[Tier, int], bool]
 
 def retention_start(tier: Tier, retention: Retention, now: int) -> int:
     """Return the start of the first day for which a rollup still has all rows."""
-    seconds = {"minute": retention.minutes, "hour": retention.hours, "day": retention.days}[tier.name]
-    return 0 if seconds is None else max(0, round_up(now - seconds * SECOND_NS, DAY_NS))
+    period = {"minute": "minutes", "hour": "hours", "day": "days"}[tier.name]
+    return round_up(retention.kept_from(period, now), DAY_NS)
 
 
 def spans_retention_start(retention: Retention, now: int) -> int:
     """Return the time before which spans may already be deleted, in nanoseconds since 1970."""
-    return max(0, now - retention.spans * SECOND_NS)
-
-
-def metrics_retention_start(seconds: int, now: int) -> int:
-    """Return the time before which metrics with some retention may already be deleted, in milliseconds since 1970."""
-    return max(0, now - seconds * SECOND_NS) // 1_000_000
+    return retention.kept_from("spans", now)
 
 
 def finest_tier(start: int, retention: Retention, now: int) -> Tier:

@@ -8,6 +8,7 @@ with the flag `--data-dir`. `python -m docs.tables` writes docs/reference/config
 from __future__ import annotations
 
 import os
+from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
 from pathlib import Path
 
@@ -556,6 +557,8 @@ class Settings:
 
     chosen_options: frozenset[str] = field(default=frozenset(), compare=False)
     """The names of the options that a flag, a variable or the file has set. This is no option itself."""
+    retention_cutoffs: Mapping[str, int] = field(default_factory=dict, compare=False)
+    """See `Retention.cutoffs`. They come from the store, so this is no option either."""
 
     @property
     def embedded(self) -> bool:
