@@ -14,10 +14,12 @@ from spanhouse_runtime.periodic import Job
 from spanhouse_storage.config import QueryLimits
 from spanhouse_storage.errors import StoreError
 from spanhouse_storage.leases import HOLD_SECONDS, Lease
+from spanhouse_storage.pool import QueryPool
 from spanhouse_storage.store import Store
 
 LEASE_LIMITS = QueryLimits(seconds=30, threads=1)
 POLL_SECONDS = 0.5
+DELETION_LEASE = "deletion"
 _RENEWAL_SECONDS = 2.0
 
 
@@ -51,6 +53,18 @@ async def renewing(lease: LeaseKeeper) -> AsyncIterator[None]:
     finally:
         await stop_tasks(renewal)
         await lease.step_down()
+
+
+@asynccontextmanager
+async def holding(pool: QueryPool, name: str, before_wait: Callable[[], None] = lambda: None) -> AsyncIterator[None]:
+    """Wait until no other process has a lease, and keep it during a block."""
+    lease = LeaseKeeper(pool, name, checks_clock=False)
+    if not await lease.keep():
+        before_wait()
+        while not await lease.keep():  # noqa: ASYNC110 - another process
+            await anyio.sleep(POLL_SECONDS)
+    async with renewing(lease):
+        yield
 
 
 class BlockingLeaseKeeper:

@@ -18,7 +18,7 @@ from spanhouse_storage.damage.table_files import require_definitions
 from spanhouse_storage.errors import SchemaError
 from spanhouse_storage.retention import ttl_clauses
 from spanhouse_storage.schema_changes import change_schema, wait_for_table
-from spanhouse_storage.span_key.keys import with_stable_key
+from spanhouse_storage.span_key import with_stable_key
 from spanhouse_storage.sql import statements
 from spanhouse_storage.store import Store
 from spanhouse_storage.table_creation import merge_table_changes

@@ -34,7 +34,7 @@ from spanhouse_storage.errors import (
 )
 from spanhouse_storage.gate import Gate
 from spanhouse_storage.hangup import Hangup
-from spanhouse_storage.span_key.keys import KeyState
+from spanhouse_storage.span_key import KeyState
 from spanhouse_storage.span_source import SpanSource
 from spanhouse_storage.spare_space import SpareSpace
 from spanhouse_storage.sql import settings_clause, split_long_arrays

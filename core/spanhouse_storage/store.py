@@ -26,6 +26,7 @@ from spanhouse_storage.client_settings import (
 from spanhouse_storage.cluster.layout import Layout
 from spanhouse_storage.cluster.shards import Shard, ShardMap
 from spanhouse_storage.config import EmbeddedConfig, QueryLimits, StoreConfig
+from spanhouse_storage.copied_spans import without_copied_spans
 from spanhouse_storage.damage.inspection import Inspection
 from spanhouse_storage.damage.register import DamageRegister
 from spanhouse_storage.deep_maps import without_deep_maps
@@ -37,8 +38,7 @@ from spanhouse_storage.frame import encode_frame
 from spanhouse_storage.gate import POLL_SECONDS, Gate
 from spanhouse_storage.pool import QueryPool
 from spanhouse_storage.server import ServerEngine, receive_timeout
-from spanhouse_storage.span_key.keys import KeyState, read_embedded_state, stabilize_definition
-from spanhouse_storage.span_key.repetitions import without_copied_spans
+from spanhouse_storage.span_key import KeyState, read_embedded_state, stabilize_definition
 from spanhouse_storage.span_source import SpanSource
 from spanhouse_storage.spare_space import SpareSpace
 from spanhouse_storage.write_counts import WRITE_COUNTS

@@ -11,10 +11,10 @@ from spanhouse_runtime.background import BackgroundTasks
 from spanhouse_runtime.declared_metric import DeclaredMetrics, gauge
 from spanhouse_runtime.periodic import Job
 from spanhouse_storage import QueryLimits, Store, StoreError, StoreUnavailable
-from spanhouse_storage.span_key.examination import examine_server, find_obstacle
-from spanhouse_storage.span_key.exchange import TableExchange
-from spanhouse_storage.span_key.keys import RepairBlocked
-from spanhouse_storage.span_key.rewriting import rewrite_foreign_parts
+from spanhouse_storage.span_key import RepairBlocked
+from spanhouse_storage.span_repair.examination import examine_server, find_obstacle
+from spanhouse_storage.span_repair.exchange import TableExchange
+from spanhouse_storage.span_repair.rewriting import rewrite_foreign_parts
 
 logger = logging.getLogger("spanhouse")
 

@@ -10,7 +10,7 @@ from tests.system.earlier_answers.requests import resolve
 # These describe the process or the present, whatever range is requested.
 _NOT_COMPARED = (
     *("/metrics", "/api/v1/status", "/api/v1/compliance", "/api/v1/weekly-report"),
-    *("/api/v1/services/shop/health", "/api/v1/metrics/trend"),
+    *("/api/v1/services/shop/health", "/api/v1/metrics/trend", "/api/v1/instrumentation"),
 )
 
 

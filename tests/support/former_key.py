@@ -1,6 +1,6 @@
 """The table of spans as version 0.5.0 created it."""
 
-from spanhouse_storage.span_key.keys import TABLE
+from spanhouse_storage.span_key import TABLE
 
 _STABLE, _FORMER = (
     "toDateTime(toStartOfInterval(ts, toIntervalSecond(10)))",

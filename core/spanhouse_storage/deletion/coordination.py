@@ -10,13 +10,13 @@ from contextlib import asynccontextmanager
 from spanhouse_runtime.periodic import Job
 
 from spanhouse_storage.errors import StoreError
-from spanhouse_storage.lease_keepers import LEASE_LIMITS, POLL_SECONDS, LeaseKeeper, renewing
+from spanhouse_storage.lease_keepers import DELETION_LEASE, LEASE_LIMITS, holding
 from spanhouse_storage.pool import QueryPool
-from spanhouse_storage.rows import insert_rows, select_row, select_rows
+from spanhouse_storage.rows import insert_rows, select_row
+from spanhouse_storage.running_inserts import wait_for_inserts
 from spanhouse_storage.store import Store
 
 FOLLOW_SECONDS = 5.0
-_INSERTS = "SELECT query_id FROM %s WHERE query_kind = 'Insert' AND position(query, {table:String}) > 0"
 
 
 async def follow_deletions(store: Store) -> None:
@@ -50,31 +50,11 @@ async def wait_for_copies(store: Store, pool: QueryPool) -> None:
     await wait_for_inserts(pool, "important_")
 
 
-async def wait_for_inserts(pool: QueryPool, table: str) -> None:
-    """Wait for the running inserts of all processes that mention a table, or this part of its name."""
-
-    async def find() -> set[str]:
-        rows = await select_rows(pool, _INSERTS % pool.layout.system_table("processes"), {"table": table})
-        return {row["query_id"] for row in rows}
-
-    statements = await find()
-    while statements:
-        await asyncio.sleep(POLL_SECONDS)
-        statements &= await find()
-
-
 @asynccontextmanager
-async def only_deletion(
-    store: Store, pool: QueryPool, report: Callable[[str], None] = lambda _: None
-) -> AsyncIterator[None]:
+async def only_deletion(store: Store, pool: QueryPool, report: Callable[[str], None]) -> AsyncIterator[None]:
     """Wait until no other process deletes. Two at a time could both index the remaining spans of a trace."""
     if store.is_embedded:
         yield
         return
-    lease = LeaseKeeper(pool, "deletion", checks_clock=False)
-    if not await lease.keep():
-        report("Waiting for the deletion of another process.")
-        while not await lease.keep():  # noqa: ASYNC110 - another process
-            await asyncio.sleep(POLL_SECONDS)
-    async with renewing(lease):
+    async with holding(pool, DELETION_LEASE, lambda: report("Waiting for the deletion of another process.")):
         yield

@@ -19,7 +19,7 @@ from spanhouse_storage.deletion.references import (
 )
 from spanhouse_storage.deletion.rollups import delete_names, delete_series, delete_shortcuts
 from spanhouse_storage.deletion.selection import NOTHING
-from spanhouse_storage.span_key.exchange import remove_copy
+from spanhouse_storage.span_repair.exchange import remove_copy
 from spanhouse_storage.store import Store
 from spanhouse_storage.tables import DELETIONS, Deletion
 

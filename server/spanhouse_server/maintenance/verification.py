@@ -17,7 +17,7 @@ from spanhouse_storage import Store
 from spanhouse_storage.damage.checks import LIMITS, check_parts, read_parts
 from spanhouse_storage.damage.repair import discard, set_aside
 from spanhouse_storage.damage.server_parts import read_server_damage
-from spanhouse_storage.span_key.examination import find_format_problems
+from spanhouse_storage.span_repair.examination import find_format_problems
 from starlette.responses import Response
 
 from spanhouse_server.maintenance.maintenance import PROGRESS_MEDIA_TYPES, Maintenance, Report

@@ -18,7 +18,7 @@ from spanhouse_storage.cluster_admin.growth import count_used_shards
 from spanhouse_storage.errors import StoreError
 from spanhouse_storage.lease_keepers import BlockingLeaseKeeper
 from spanhouse_storage.migrations import check_schema
-from spanhouse_storage.span_key.exchange import align_keys
+from spanhouse_storage.span_repair.exchange import align_keys
 from spanhouse_storage.store import Store
 from spanhouse_storage.tables import HISTORY, PLACEMENTS, STATE, Placement, State
 
@@ -85,7 +85,7 @@ class _Move:
 
     def run(self) -> None:
         self._move_journals()
-        self._move((*_USER_DATA, "size_cutoffs"))
+        self._move((*_USER_DATA, "size_cutoffs", "retention_cutoffs"))
         self._report("Users, tokens, dashboards and alerts are in the new database. All processes may start on it now.")
         self._move(name for name in self._tables if name in HISTORY and name not in _ANNOUNCEMENTS)
         self._move(_ANNOUNCEMENTS)

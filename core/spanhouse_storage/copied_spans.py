@@ -8,7 +8,7 @@ from typing import Any
 from spanhouse_storage.cluster.layout import Layout
 from spanhouse_storage.cluster.shards import Shard
 from spanhouse_storage.native import Blocks
-from spanhouse_storage.span_key.keys import LEASE, TABLE
+from spanhouse_storage.span_key import LEASE, TABLE
 
 Select = Callable[[str, Mapping[str, Any]], list[dict[str, Any]]]
 

@@ -9,10 +9,10 @@ from importlib.metadata import version
 import anyio
 import pytest
 from spanhouse_storage import EmbeddedConfig, StoreConfig, open_store
-from spanhouse_storage.span_key.examination import find_format_problems
-from spanhouse_storage.span_key.indexes import find_foreign_partitions, has_foreign_index
-from spanhouse_storage.span_key.keys import TABLE, RepairBlocked
-from spanhouse_storage.span_key.rewriting import rewrite_foreign_parts
+from spanhouse_storage.span_key import TABLE, RepairBlocked
+from spanhouse_storage.span_repair.examination import find_format_problems
+from spanhouse_storage.span_repair.indexes import find_foreign_partitions, has_foreign_index
+from spanhouse_storage.span_repair.rewriting import rewrite_foreign_parts
 from spanhouse_storage.versions import NEWEST_TESTED, parse_version, warning_for_version
 
 from tests.support.command import running_server

@@ -10,9 +10,9 @@ import httpx2
 import pytest
 from spanhouse_storage import QueryPool, Retention, StoreUnavailable, apply_retention
 from spanhouse_storage.frame import encode_frame
-from spanhouse_storage.span_key import copying
-from spanhouse_storage.span_key.exchange import LIMITS, TableExchange, remove_copy
-from spanhouse_storage.span_key.keys import COPY, TABLE, has_stable_key, with_stable_key
+from spanhouse_storage.span_key import COPY, TABLE, has_stable_key, with_stable_key
+from spanhouse_storage.span_repair import copying
+from spanhouse_storage.span_repair.exchange import LIMITS, TableExchange, remove_copy
 from spanhouse_storage.usage import read_partitions
 
 from tests.support.command import invoke_command

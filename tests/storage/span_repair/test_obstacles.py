@@ -7,8 +7,8 @@ import time
 
 import anyio
 import pytest
-from spanhouse_storage.span_key.exchange import TableExchange
-from spanhouse_storage.span_key.keys import COPY, RepairBlocked, has_stable_key
+from spanhouse_storage.span_key import COPY, RepairBlocked, has_stable_key
+from spanhouse_storage.span_repair.exchange import TableExchange
 
 from tests.support.command import invoke_command, running_server
 from tests.support.former_key import read_definition, use_former_key

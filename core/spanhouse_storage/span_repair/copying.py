@@ -22,8 +22,8 @@ from spanhouse_storage.cluster.layout import Layout
 from spanhouse_storage.errors import StoreUnavailable
 from spanhouse_storage.pool import QueryPool
 from spanhouse_storage.rows import select_row, select_rows
-from spanhouse_storage.span_key.definitions import local_name, on_all_servers
-from spanhouse_storage.span_key.keys import COPY, TABLE
+from spanhouse_storage.span_key import COPY, TABLE
+from spanhouse_storage.span_repair.definitions import local_name, on_all_servers
 from spanhouse_storage.sql import literal
 
 logger = logging.getLogger(__name__)

@@ -14,19 +14,19 @@ import asyncio
 
 from spanhouse_storage.cluster.layout import Layout
 from spanhouse_storage.config import QueryLimits
-from spanhouse_storage.deletion.coordination import only_deletion, wait_for_inserts
 from spanhouse_storage.errors import DiskFull, StoreError, StoreUnavailable
-from spanhouse_storage.lease_keepers import LEASE_LIMITS, POLL_SECONDS, LeaseKeeper, renewing
+from spanhouse_storage.lease_keepers import DELETION_LEASE, LEASE_LIMITS, POLL_SECONDS, LeaseKeeper, holding, renewing
 from spanhouse_storage.pool import QueryPool
-from spanhouse_storage.span_key.copying import SpanCopy
-from spanhouse_storage.span_key.definitions import (
+from spanhouse_storage.running_inserts import wait_for_inserts
+from spanhouse_storage.span_key import COPY, LEASE, TABLE, RepairBlocked, with_stable_key
+from spanhouse_storage.span_repair.copying import SpanCopy
+from spanhouse_storage.span_repair.definitions import (
     Definition,
     local_name,
     read_agreed_span_tables,
     read_span_tables,
 )
-from spanhouse_storage.span_key.keys import COPY, LEASE, TABLE, RepairBlocked, with_stable_key
-from spanhouse_storage.span_key.obstacles import NoSpace, has_space_now, require_repairable, require_visible_rows
+from spanhouse_storage.span_repair.obstacles import NoSpace, has_space_now, require_repairable, require_visible_rows
 from spanhouse_storage.store import Store
 
 LIMITS = QueryLimits(seconds=3600, threads=1)
@@ -43,7 +43,6 @@ class TableExchange:
     """
 
     def __init__(self, store: Store, layout: Layout | None = None) -> None:
-        self._store = store
         self._layout = layout or store.layout
         self._pool = store.open_pool(1, LIMITS)
         self._lease_pool = store.open_pool(2, LEASE_LIMITS)
@@ -63,14 +62,14 @@ class TableExchange:
             try:
                 await self._repair()
             except (NoSpace, DiskFull):
-                async with only_deletion(self._store, self._lease_pool):
+                async with holding(self._lease_pool, DELETION_LEASE):
                     await _drop_unused_copy(self._pool, self._layout)
                 raise
         return True
 
     async def _repair(self) -> None:
         pool, layout = self._pool, self._layout
-        async with only_deletion(self._store, self._lease_pool):
+        async with holding(self._lease_pool, DELETION_LEASE):
             tables = await read_agreed_span_tables(pool, layout)
             if tables.table is None or tables.is_stable:
                 return await remove_copy(pool, layout)
@@ -82,7 +81,7 @@ class TableExchange:
         copy = SpanCopy(pool, layout, tables.table.expiry)
         for _ in range(_EARLY_PASSES):
             await copy.update_copy(self._require_lease_and_space)
-        async with only_deletion(self._store, self._lease_pool):
+        async with holding(self._lease_pool, DELETION_LEASE):
             await require_repairable(pool, layout)
             await require_visible_rows(pool, layout)
             await self._require_current_copy()

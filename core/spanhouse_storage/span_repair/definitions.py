@@ -10,7 +10,7 @@ from spanhouse_storage.errors import StoreUnavailable
 from spanhouse_storage.pool import QueryPool
 from spanhouse_storage.retention import TABLE_TTL
 from spanhouse_storage.rows import select_rows
-from spanhouse_storage.span_key.keys import COPY, TABLE, has_stable_key, with_stable_key
+from spanhouse_storage.span_key import COPY, TABLE, has_stable_key, with_stable_key
 from spanhouse_storage.sql import identifier, literal
 from spanhouse_storage.ttl_rules import TtlRules
 

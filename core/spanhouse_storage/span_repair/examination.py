@@ -6,10 +6,10 @@ from dataclasses import replace
 
 from spanhouse_storage.errors import StoreError, is_denied
 from spanhouse_storage.pool import QueryPool
-from spanhouse_storage.span_key.definitions import read_span_tables
-from spanhouse_storage.span_key.indexes import find_foreign_tables, has_foreign_index
-from spanhouse_storage.span_key.keys import COPY, TABLE, KeyState, RepairBlocked
-from spanhouse_storage.span_key.obstacles import require_repairable
+from spanhouse_storage.span_key import COPY, TABLE, KeyState, RepairBlocked
+from spanhouse_storage.span_repair.definitions import read_span_tables
+from spanhouse_storage.span_repair.indexes import find_foreign_tables, has_foreign_index
+from spanhouse_storage.span_repair.obstacles import require_repairable
 from spanhouse_storage.store import Store
 
 

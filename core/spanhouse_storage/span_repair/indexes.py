@@ -7,7 +7,7 @@ from __future__ import annotations
 from spanhouse_storage.errors import StoreError, code_of
 from spanhouse_storage.pool import QueryPool
 from spanhouse_storage.rows import select_row, select_rows
-from spanhouse_storage.span_key.keys import TABLE
+from spanhouse_storage.span_key import TABLE
 from spanhouse_storage.sql import identifier, literal
 from spanhouse_storage.tables import TABLES
 

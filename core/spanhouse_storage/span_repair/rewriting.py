@@ -12,9 +12,9 @@ from spanhouse_storage.config import MIB
 from spanhouse_storage.errors import StoreError
 from spanhouse_storage.pool import QueryPool
 from spanhouse_storage.rows import select_row, select_rows
-from spanhouse_storage.span_key.definitions import read_span_tables
-from spanhouse_storage.span_key.indexes import find_foreign_partitions, is_foreign_partition
-from spanhouse_storage.span_key.keys import TABLE, RepairBlocked
+from spanhouse_storage.span_key import TABLE, RepairBlocked
+from spanhouse_storage.span_repair.definitions import read_span_tables
+from spanhouse_storage.span_repair.indexes import find_foreign_partitions, is_foreign_partition
 from spanhouse_storage.sql import literal
 from spanhouse_storage.store import Store
 

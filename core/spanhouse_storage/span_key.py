@@ -15,7 +15,6 @@ from pathlib import Path
 
 from spanhouse_runtime.durable_files import write_durably
 
-from spanhouse_storage.damage.links import METADATA_LINK
 from spanhouse_storage.engine import Settings
 from spanhouse_storage.errors import StoreError
 from spanhouse_storage.tables import SPANS_COPY
@@ -103,7 +102,7 @@ def read_embedded_state(engine: Path) -> KeyState:
 
 
 def _definition_file(engine: Path) -> Path:
-    return engine / METADATA_LINK / f"{TABLE}.sql"
+    return engine / f"metadata/default/{TABLE}.sql"
 
 
 def _read_definition(engine: Path) -> str:

@@ -12,8 +12,8 @@ from spanhouse_storage.config import MIB
 from spanhouse_storage.errors import StoreError, is_denied
 from spanhouse_storage.pool import QueryPool
 from spanhouse_storage.rows import select_row, select_rows
-from spanhouse_storage.span_key.definitions import local_name, on_all_servers
-from spanhouse_storage.span_key.keys import COPY, TABLE, RepairBlocked
+from spanhouse_storage.span_key import COPY, TABLE, RepairBlocked
+from spanhouse_storage.span_repair.definitions import local_name, on_all_servers
 from spanhouse_storage.sql import identifier, literal
 
 GRANT_REMEDY = "give the collectors' `store_user` the privileges in docs/reference/configuration.md"

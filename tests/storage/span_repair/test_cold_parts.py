@@ -7,8 +7,8 @@ import anyio
 import pytest
 from spanhouse_storage import Retention, ServerConfig, StoreConfig, apply_retention, migrate, open_store
 from spanhouse_storage.config import ColdStorage
-from spanhouse_storage.span_key.exchange import TableExchange
-from spanhouse_storage.span_key.keys import with_stable_key
+from spanhouse_storage.span_key import with_stable_key
+from spanhouse_storage.span_repair.exchange import TableExchange
 
 from tests.support.former_key import read_definition, use_former_key
 from tests.support.native import require_native
