@@ -74,15 +74,14 @@ class SpanRepair:
 
     async def _repair(self, may_copy: Callable[[], bool]) -> None:
         await self._is_examined.wait()
-        if not self._store.span_key.is_pending:
-            return
-        job = Job("repair the stored spans", lambda: self._attempt(may_copy))
-        await job.attempt()
+        job, attempts = Job("repair the stored spans", lambda: self._attempt(may_copy)), 0
         while self._store.span_key.is_pending:
-            await asyncio.sleep(_RETRY_SECONDS)
+            await asyncio.sleep(_RETRY_SECONDS if attempts else 0)
             await job.attempt()
-        self._set_obstacle(None)
-        logger.info("the stored spans no longer depend on the version of ClickHouse")
+            attempts += 1
+        if attempts:
+            self._set_obstacle(None)
+            logger.info("the stored spans no longer depend on the version of ClickHouse")
 
     async def _attempt(self, may_copy: Callable[[], bool]) -> None:
         progress = asyncio.get_running_loop().call_later(_PROGRESS_SECONDS, self._set_obstacle, None)
