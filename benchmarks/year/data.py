@@ -15,10 +15,13 @@ from pathlib import Path
 from tempfile import NamedTemporaryFile
 from uuid import uuid4
 
+import anyio
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
 from spanhouse_runtime.units import DAY_NS, HOUR_NS, MINUTE_NS, SECOND_NS
 from spanhouse_storage import METRICS, TRACES, DataDirectory, EmbeddedConfig, Store, StoreConfig, migrate, open_store
+from spanhouse_storage.deletion.files import remove_replaced_parts
 from spanhouse_storage.engine import Signal
+from spanhouse_storage.tables import TTLS
 
 from benchmarks.queries.timed_store import wait_for_merges
 from tests.support import metrics
@@ -80,6 +83,7 @@ def _build(directory: Path, days: int, pods_per_day: int) -> None:
         for table in ("resources", "log_resources", *_TABLES):  # old and new rows are mixed, as after any long run
             store.command(f"OPTIMIZE TABLE {table} FINAL")
         wait_for_merges(store)
+        anyio.run(remove_replaced_parts, store.queries, TTLS)  # a server does so within minutes; a start loads them
 
 
 if __name__ == "__main__":
