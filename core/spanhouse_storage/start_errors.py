@@ -1,4 +1,4 @@
-"""The cause of a failed start of the embedded engine, which prints kilobytes of SQL instead of returning it."""
+"""The cause of a failed start of the embedded engine, which comes with kilobytes of SQL."""
 
 from __future__ import annotations
 
@@ -26,10 +26,11 @@ def explaining_failure(engine: Path, output: IO[bytes]) -> Iterator[None]:
     try:
         yield
     except StoreError as error:
-        if b"DB::Exception: " not in (printed := os.pread(output.fileno(), _MAX_OUTPUT, 0)):
+        text = f"{os.pread(output.fileno(), _MAX_OUTPUT, 0).decode(errors='replace')} {error}"
+        if "DB::Exception: " not in text:
             raise
         output.truncate(0)
-        raise StoreError(f"cannot open the embedded engine in {engine}: {_summarize(printed)}") from error
+        raise StoreError(f"cannot open the embedded engine in {engine}: {_summarize(text)}") from error
     finally:
         os.dup2(previous, _STDERR)
         os.close(previous)
@@ -37,8 +38,8 @@ def explaining_failure(engine: Path, output: IO[bytes]) -> Iterator[None]:
             os.write(_STDERR, _MEMORY_NOTICE.sub(b"", os.pread(output.fileno(), _MAX_OUTPUT, 0)))
 
 
-def _summarize(printed: bytes) -> str:
-    text = " ".join(printed.decode(errors="replace").split())
+def _summarize(message: str) -> str:
+    text = " ".join(message.split())
     cause = re.sub(r" \(in file .+?\.sql\)", "", text.rpartition("DB::Exception: ")[2]).partition(": Cannot ")[0]
     cause = cause if len(cause) <= _MAX_CAUSE else f"{cause[:_MAX_CAUSE]}…"
     if definition := _DEFINITION.search(text):
