@@ -138,19 +138,21 @@ HINTS = frozenset(
     }
 )
 
+# These let a statement stop at a number of groups. If a server restricts either, the statement reads all groups.
+GROUP_LIMIT = frozenset({"max_rows_to_group_by", "group_by_overflow_mode"})
+
 # Examples of what single statements set. The start tries them, so that a forbidden one is not found by a user.
 STATEMENT_SETTINGS: Settings = {
     "log_comment": "spanhouse",
     "additional_table_filters": "{'spans': '1'}",
     "enable_named_columns_in_function_tuple": 1,
-    "group_by_overflow_mode": "break",
     "mutations_sync": 1,
     "output_format_json_map_as_array_of_tuples": 1,
     "output_format_json_named_tuples_as_objects": 0,
     "output_format_json_quote_64bit_integers": 0,
     "output_format_json_validate_utf8": 1,
 }
-COLLECTOR_STATEMENT_SETTINGS: Settings = {"insert_deduplication_token": "spanhouse", "max_rows_to_group_by": 200_000}
+COLLECTOR_STATEMENT_SETTINGS: Settings = {"insert_deduplication_token": "spanhouse"}
 
 # For the pools of components. Their statements take effect before they return.
 OWN_POOL_SETTINGS: Settings = {"mutations_sync": 1}

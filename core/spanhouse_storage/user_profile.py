@@ -16,6 +16,7 @@ from clickhouse_connect.driver.client import Client
 from clickhouse_connect.driver.exceptions import ClickHouseError
 
 from spanhouse_storage.client_settings import (
+    GROUP_LIMIT,
     HINTS,
     LIMITS,
     OVERFLOW_MODES,
@@ -65,6 +66,7 @@ class UserProfile:
         self._settings = {name: _Setting(*columns) for name, *columns in client.query(_READ).result_rows[0][0]}
         adjustable = self._select(LIMITS | HINTS)
         self._constraints = {name: setting for name, setting in adjustable.items() if setting.is_constrained}
+        self._restricts_groups = any(setting.is_constrained for setting in self._select(GROUP_LIMIT).values())
         self._reported_limits: set[str] = set()
 
     def choose_overrides(self, client: Client, workarounds: Settings) -> Settings:
@@ -92,6 +94,8 @@ class UserProfile:
 
     def fit(self, settings: Settings) -> Settings:
         """Return the settings with each limit and hint at the nearest allowed value."""
+        if self._restricts_groups and settings.keys() >= GROUP_LIMIT:
+            settings = {name: value for name, value in settings.items() if name not in GROUP_LIMIT}
         if self._constraints.keys().isdisjoint(settings):
             return settings
         allowed = dict(settings)

@@ -40,6 +40,7 @@ PROFILES = {
     "capped": elements(**MAXIMA, constraints=elements(**{name: elements(max=MAXIMA[name]) for name in MAXIMA})),
     "fixed_limits": fixed(**MAXIMA, max_query_size=1_000_000),
     "shortened": elements(max_rows_to_group_by=10, group_by_overflow_mode="any"),
+    "hardened": fixed(group_by_overflow_mode="throw"),
     "harmless": fixed(join_use_nulls=0, final=1, timeout_overflow_mode="break"),
     "reader": elements(readonly=2, join_use_nulls=1),
     "queued": fixed(async_insert=1),
@@ -109,6 +110,14 @@ def test_statement_keeps_a_lower_limit_of_its_own(server):
 def test_limit_of_the_profile_fails_a_query_instead_of_shortening_its_result(server):
     with server.open("shortened") as store, pytest.raises(QueryTooLarge):
         read_in_pool(store.queries, "SELECT number, count() FROM numbers(200000) GROUP BY number")
+
+
+def test_statement_reads_all_groups_if_it_may_not_stop_early(server):
+    sql = "SELECT number FROM numbers(9) GROUP BY number SETTINGS max_block_size = 1"
+    settings = {"max_rows_to_group_by": 3, "group_by_overflow_mode": "any"}
+    with server.open("hardened") as store:
+        store.require_collector_settings()
+        assert len(anyio.run(lambda: store.queries.rows(sql, settings=settings)).rows) == 9
 
 
 @pytest.mark.parametrize("name", REFUSED)

@@ -44,8 +44,8 @@ WHERE client != '' AND server != '{OTHER_PEERS}'
 GROUP BY client, server
 ORDER BY weight DESC
 LIMIT {MAX_PEERS} BY client
-SETTINGS max_rows_to_group_by = 200000, group_by_overflow_mode = 'any'
 """  # noqa: S608
+_FIRST_PEERS: dict[str, str | int] = {"max_rows_to_group_by": 200_000, "group_by_overflow_mode": "any"}
 _ADDRESSES = """
 SELECT DISTINCT address FROM service_addresses
 WHERE tenant = {tenant:String} AND day >= toDate(toDateTime({time:Int64}, 'UTC')) - 7
@@ -81,7 +81,9 @@ class PeerBudget(DatabaseTask):
     async def load(self, tenant: str, time: int) -> Self:
         """Start with the peers that have rows in the day before a time, in unix seconds."""
         self._clients: defaultdict[str, _Peers] = defaultdict(_Peers)
-        for row in await self._rows(_FREQUENT_PEERS, tenant=tenant, time=time):
+        parameters, settings = {"tenant": tenant, "time": time}, {**self._settings, **_FIRST_PEERS}
+        frequent = await self._store.queries.rows(_FREQUENT_PEERS, parameters, settings=settings, limits=self._limits)
+        for row in frequent.rows:
             self._clients[row["name"]].named[row["peer"]] = row["weight"]
         rows = await self._rows(_ADDRESSES, tenant=tenant, time=time)
         self._service_addresses = {row["address"] for row in rows}
