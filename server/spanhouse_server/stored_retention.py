@@ -1,7 +1,8 @@
 """The periods of retention for options that are not set. A forgotten option must not delete data.
 
 A store has `retention_spans` of 30 days, and a start does not set that option. The store then keeps its 30 days instead
-of the default of 7. If the start sets `retention_minutes` to 14 days, spans stay for 14, because none may outlive that.
+of the default of 7. If the start sets `retention_minutes` to 14 days, these stay for 30 too, because no span may
+outlive them.
 """
 
 from __future__ import annotations
@@ -21,8 +22,8 @@ from spanhouse_server.configuration.settings import Settings
 
 logger = logging.getLogger("spanhouse")
 
-# Each comes before those that must not be longer. The defaults of `points` and `days` are the longest possible.
-_PERIODS: tuple[Period, ...] = ("hours", "minutes", "important", "spans", "logs", "alerts", "audit")
+# The defaults of `points` and `days` are the longest possible.
+_PERIODS: tuple[Period, ...] = ("spans", "minutes", "hours", "important", "logs", "alerts", "audit")
 
 
 def keep_longer_periods(store: Store, settings: Settings) -> Settings:
@@ -30,10 +31,12 @@ def keep_longer_periods(store: Store, settings: Settings) -> Settings:
     stored = read_periods(store)
     for period in _PERIODS:
         option = f"retention_{period}"
-        limits = [getattr(settings, coarser) for finer, coarser in RETENTION_ORDER if finer == option]
-        seconds = min([stored.get(period, 0), *filter(None, limits)])
-        if option not in settings.chosen_options and seconds > getattr(settings, option):
-            settings = replace(settings, **{option: seconds})
+        if option not in settings.chosen_options and stored.get(period, 0) > getattr(settings, option):
+            settings = replace(settings, **{option: stored[period]})
+    for finer, coarser in RETENTION_ORDER:
+        seconds, limit = getattr(settings, finer), getattr(settings, coarser)
+        if seconds and limit and limit < seconds:
+            settings = replace(settings, **{coarser: seconds})
     return settings
 
 
@@ -45,12 +48,19 @@ def with_cutoffs(store: Store, settings: Settings) -> Settings:
 
 
 def report_kept_periods(configured: Settings, effective: Settings) -> None:
-    for option in (f"retention_{period}" for period in _PERIODS):
-        if (default := getattr(configured, option)) != (kept := getattr(effective, option)):
+    for option in (f"retention_{period}" for period in (*_PERIODS, "days")):
+        if getattr(configured, option) == getattr(effective, option):
+            continue
+        requested, kept = (format_duration_s(getattr(settings, option)) for settings in (configured, effective))
+        if option in configured.chosen_options:
+            finer = next(finer for finer, coarser in RETENTION_ORDER if coarser == option)
+            message = "%s is %s instead of %s, because it must be at least %s; set that option too"
+            logger.warning(message, option, kept, requested, finer)
+        else:
             logger.warning(
                 "%s is not set, so the store keeps its period of %s instead of the default of %s; set the option to "
                 "change it",
                 option,
-                format_duration_s(kept),
-                format_duration_s(default),
+                kept,
+                requested,
             )
