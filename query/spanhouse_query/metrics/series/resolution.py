@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 import numpy as np
-from spanhouse_runtime.units import ceil_div, round_up
+from spanhouse_runtime.units import HOUR_MS, ceil_div, round_up
 
 from spanhouse_query.metrics.series.annotations import add_warning
 from spanhouse_query.metrics.series.arrays import Bools
@@ -22,6 +22,8 @@ from spanhouse_query.metrics.series.window_reduction import take_values
 
 # Their results grow with the length of the window.
 _TOTALS = ("increase", "delta", "sum_over_time", "count_over_time")
+# They compare neighbouring points, of which the first and the last of an hour say nothing.
+_OF_NEIGHBOURS = ("changes", "idelta")
 # In a window of so many rollup windows, the one at its start hardly matters, but its end may have newer data.
 _LONG_WINDOW = 24
 # A step may move by this share of the distance between steps, so that few more windows are evaluated than requested.
@@ -71,6 +73,9 @@ async def evaluate_whole_windows(
 ) -> Matrix:
     """Evaluate a range function over the nearest whole windows of a rollup, and warn if they differ from its own."""
     steps, unit = query.steps, resolution.window
+    if query.function in _OF_NEIGHBOURS and unit >= HOUR_MS:
+        add_warning(f"{query.function}() has no result where only rollups by {resolution.name} remain")
+        return Matrix.empty(steps.count)
     window = max(1, round(query.window / unit)) * unit
     ends = round_up(steps.instants, unit)
     has_whole_start = (steps.instants - query.window) % unit == 0

@@ -155,6 +155,14 @@ def test_whole_hours_and_recent_points_are_no_estimates(old):
     assert old.promql("level", END - 7, END - 7, 1) == ({END - 7: 40}, [])
 
 
+@pytest.mark.parametrize("function", ["changes", "idelta"])
+def test_functions_of_neighbouring_points_have_no_estimate_from_hours(old, function):
+    start = AFTERNOONS["hour"]
+    points, (warning,) = old.promql(f"{function}(jobs_total[1h])", start, start, 1)
+    assert points == {}
+    assert warning.endswith(f"{function}() has no result where only rollups by hour remain")
+
+
 def test_series_has_values_only_while_it_existed(old):
     points, _ = old.promql("brief", JOB - 2 * HOUR, JOB + 2 * HOUR, 60)
     assert list(points) == list(range(JOB, JOB + 600 + 300, 60))
