@@ -19,7 +19,7 @@ from typing import NamedTuple
 
 from spanhouse_storage.client_settings import LOAD_SETTINGS, SPAN_LOAD_SETTINGS
 from spanhouse_storage.cluster.layout import Layout
-from spanhouse_storage.errors import StoreUnavailable
+from spanhouse_storage.errors import QueryTooLarge, StoreUnavailable
 from spanhouse_storage.pool import QueryPool
 from spanhouse_storage.rows import select_row, select_rows
 from spanhouse_storage.span_key import COPY, TABLE
@@ -59,7 +59,7 @@ class _Batch(NamedTuple):
     """Some segments of a shard, in ascending order."""
 
     shard: int
-    segments: list[int]
+    segments: list[_Difference]
 
 
 class SpanCopy:
@@ -73,6 +73,7 @@ class SpanCopy:
         self._layout = layout
         self._expiry = expiry
         self._shard = "_shard_num" if layout.is_cluster else "toUInt32(1)"
+        self._batch_spans = _BATCH_SPANS
         self._equal_versions: dict[str, list[tuple[int, ...]]] = {}
 
     async def update_copy(self, before_change: Callable[[], Awaitable[None]]) -> None:
@@ -95,20 +96,21 @@ class SpanCopy:
             spans = sum(difference.in_source for difference in differences)
             message = "repairing the stored spans: copying day %d of %d (%s), %s spans"
             logger.info(message, number, len(days), day, f"{spans:,}")
-            for batch in _batches(differences):
+            for batch in self._batches(differences):
                 await before_change()
                 await self._insert(TABLE, COPY, condition, batch)
 
     async def complete_table(self) -> bool:
         """After the exchange, add the segments that only the former table has. Return whether there were none.
 
-        The table is in use now, so nothing may be deleted from it.
+        The table is in use now, so nothing may be deleted from it. A segment of which it has some spans is complete,
+        because batches are atomic, and has lost the others to a TTL rule.
         """
         is_complete = True
         for day, version in sorted((await self._find_changed_days(COPY, TABLE)).items(), reverse=True):
             condition, differences = await self._compare(day, COPY, TABLE)
             missing = [difference for difference in differences if not difference.in_target]
-            for batch in _batches(missing):
+            for batch in self._batches(missing):
                 await self._insert(COPY, TABLE, condition, batch)
             if missing:
                 is_complete = False
@@ -144,9 +146,21 @@ class SpanCopy:
         return condition, sorted(_Difference(**row) for row in rows)
 
     async def _insert(self, source: str, target: str, condition: str, batch: _Batch) -> None:
-        first, last = (f"fromUnixTimestamp64Nano({batch.segments[index]}, 'UTC')" for index in (0, -1))
+        """Copy a batch. If its spans are too large for the memory, halve this batch and all later ones."""
+        try:
+            await self._insert_block(source, target, condition, batch)
+        except QueryTooLarge:
+            if len(batch.segments) == 1:
+                raise
+            self._batch_spans = sum(difference.in_source for difference in batch.segments) // 2
+            for smaller_batch in self._batches(batch.segments):
+                await self._insert(source, target, condition, smaller_batch)
+
+    async def _insert_block(self, source: str, target: str, condition: str, batch: _Batch) -> None:
+        segments = [difference.segment for difference in batch.segments]
+        first, last = (f"fromUnixTimestamp64Nano({segments[index]}, 'UTC')" for index in (0, -1))
         in_range = f"{self._shard} = {batch.shard} AND arrived BETWEEN {first} AND {last}"  # for the index `segments`
-        in_batch = f"{in_range} AND toUnixTimestamp64Nano(arrived) IN {batch.segments}"
+        in_batch = f"{in_range} AND toUnixTimestamp64Nano(arrived) IN {segments}"
         destination = self._rows(target)
         settings = {**LOAD_SETTINGS, **SPAN_LOAD_SETTINGS, "insert_deduplication_token": uuid.uuid4().hex}
         if self._layout.is_cluster:
@@ -170,15 +184,14 @@ class SpanCopy:
             return f"cluster({database}, {database}, {literal(table)})"
         return local_name(self._layout, table)
 
-
-def _batches(missing: Sequence[_Difference]) -> Iterator[_Batch]:
-    for shard, differences in groupby(missing, key=lambda difference: difference.shard):
-        segments: list[int] = []
-        spans = 0
-        for difference in differences:
-            if segments and (spans + difference.in_source > _BATCH_SPANS or len(segments) == _BATCH_SEGMENTS):
-                yield _Batch(shard, segments)
-                segments, spans = [], 0
-            segments.append(difference.segment)
-            spans += difference.in_source
-        yield _Batch(shard, segments)
+    def _batches(self, missing: Sequence[_Difference]) -> Iterator[_Batch]:
+        for shard, differences in groupby(missing, key=lambda difference: difference.shard):
+            segments: list[_Difference] = []
+            spans = 0
+            for difference in differences:
+                if segments and (spans + difference.in_source > self._batch_spans or len(segments) == _BATCH_SEGMENTS):
+                    yield _Batch(shard, segments)
+                    segments, spans = [], 0
+                segments.append(difference)
+                spans += difference.in_source
+            yield _Batch(shard, segments)

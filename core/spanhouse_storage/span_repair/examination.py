@@ -7,9 +7,9 @@ from dataclasses import replace
 from spanhouse_storage.errors import StoreError, is_denied
 from spanhouse_storage.pool import QueryPool
 from spanhouse_storage.span_key import COPY, TABLE, KeyState, RepairBlocked
-from spanhouse_storage.span_repair.definitions import read_span_tables
+from spanhouse_storage.span_repair.definitions import local_name, read_span_tables
 from spanhouse_storage.span_repair.indexes import find_foreign_tables, has_foreign_index
-from spanhouse_storage.span_repair.obstacles import require_repairable
+from spanhouse_storage.span_repair.obstacles import is_granted, require_repairable
 from spanhouse_storage.store import Store
 
 
@@ -23,6 +23,8 @@ async def examine_server(pool: QueryPool, state: KeyState) -> None:
 
 async def find_obstacle(pool: QueryPool) -> RepairBlocked | None:
     """Return what keeps a collector with the same user from repairing a server or cluster."""
+    if not await is_granted(pool, "INSERT", local_name(pool.layout, TABLE)):  # no collector has this user
+        return None
     try:
         await require_repairable(pool, pool.layout)
     except RepairBlocked as obstacle:

@@ -13,7 +13,7 @@ from __future__ import annotations
 import asyncio
 
 from spanhouse_storage.cluster.layout import Layout
-from spanhouse_storage.config import QueryLimits
+from spanhouse_storage.config import MIB, QueryLimits
 from spanhouse_storage.errors import DiskFull, StoreError, StoreUnavailable
 from spanhouse_storage.lease_keepers import DELETION_LEASE, LEASE_LIMITS, POLL_SECONDS, LeaseKeeper, holding, renewing
 from spanhouse_storage.pool import QueryPool
@@ -29,7 +29,7 @@ from spanhouse_storage.span_repair.definitions import (
 from spanhouse_storage.span_repair.obstacles import NoSpace, has_space_now, require_repairable, require_visible_rows
 from spanhouse_storage.store import Store
 
-LIMITS = QueryLimits(seconds=3600, threads=1)
+LIMITS = QueryLimits(seconds=3600, memory=1024 * MIB, threads=1)
 # The first pass copies nearly everything. The second checks this, and copies what has arrived during the first.
 _EARLY_PASSES = 2
 _LAST_PASSES = 3
@@ -56,6 +56,17 @@ class TableExchange:
         if tables.copy is None:
             await require_repairable(self._pool, self._layout)
             await require_visible_rows(self._pool, self._layout)
+        try:
+            return await self._repair_with_lease()
+        except DiskFull as error:
+            tables = await read_span_tables(self._pool, self._layout)
+            if tables.is_stable or tables.copy is None:
+                raise
+            # No lease can be written on a full disk, and without one, another collector might exchange the tables.
+            remedy = f"free some disk space, or stop the collectors and drop the table {COPY}"
+            raise RepairBlocked("the disk is full", remedy) from error
+
+    async def _repair_with_lease(self) -> bool:
         if not await self._lease.keep():
             return False
         async with renewing(self._lease):

@@ -14,10 +14,10 @@ from spanhouse_storage.pool import QueryPool
 from spanhouse_storage.rows import select_row, select_rows
 from spanhouse_storage.span_key import COPY, TABLE, RepairBlocked
 from spanhouse_storage.span_repair.definitions import local_name, on_all_servers
-from spanhouse_storage.sql import identifier, literal
+from spanhouse_storage.sql import literal
 
 GRANT_REMEDY = "give the collectors' `store_user` the privileges in docs/reference/configuration.md"
-_PRIVILEGES = "CREATE TABLE, DROP TABLE, ALTER DELETE, INSERT, SELECT"
+_PRIVILEGES = ("CREATE TABLE", "DROP TABLE", "ALTER DELETE", "INSERT", "SELECT")
 _DATABASE = "SELECT any(engine) AS engine FROM system.databases WHERE name = {database:String}"
 _ROWS = "SELECT sum(total_rows) AS count FROM system.tables WHERE database = {database} AND name = {table}"
 _PARTITIONS = f"""
@@ -89,11 +89,14 @@ async def require_visible_rows(pool: QueryPool, layout: Layout) -> None:
         raise RepairBlocked(f"a row policy hides rows of {TABLE}", "exempt the collectors' `store_user` from it")
 
 
+async def is_granted(pool: QueryPool, privilege: str, table: str) -> bool:
+    return str(await pool.command(f"CHECK GRANT {privilege} ON {table}")) == "1"
+
+
 async def _require_privileges(pool: QueryPool, layout: Layout) -> None:
-    database = identifier(layout.shard_database)
-    for table in (TABLE, COPY):
-        if str(await pool.command(f"CHECK GRANT {_PRIVILEGES} ON {database}.{table}")) != "1":
-            raise RepairBlocked(f"the ClickHouse user lacks one of {_PRIVILEGES} on {database}.{table}", GRANT_REMEDY)
+    for table in (local_name(layout, TABLE), local_name(layout, COPY)):
+        if missing := [privilege for privilege in _PRIVILEGES if not await is_granted(pool, privilege, table)]:
+            raise RepairBlocked(f"the ClickHouse user lacks {', '.join(missing)} on {table}", GRANT_REMEDY)
     await pool.rows("SELECT count() FROM system.processes")
 
 

@@ -4,6 +4,7 @@ import itertools
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from dataclasses import replace
 
 import anyio
 import httpx2
@@ -11,7 +12,7 @@ import pytest
 from spanhouse_storage import QueryPool, Retention, StoreUnavailable, apply_retention
 from spanhouse_storage.frame import encode_frame
 from spanhouse_storage.span_key import COPY, TABLE, has_stable_key, with_stable_key
-from spanhouse_storage.span_repair import copying
+from spanhouse_storage.span_repair import copying, exchange
 from spanhouse_storage.span_repair.exchange import LIMITS, TableExchange, remove_copy
 from spanhouse_storage.usage import read_partitions
 
@@ -135,6 +136,18 @@ def test_spans_that_arrive_before_each_step_are_stored_once(store, insert, monke
 
     assert count_spans(store) == 6 * len(segments)
     assert steps[steps.index("EXCHANGE") :] == ["EXCHANGE", "INSERT", "INSERT", "DROP"]
+
+
+def test_batches_shrink_until_large_spans_fit_into_the_memory(store, monkeypatch):
+    monkeypatch.setattr(exchange, "LIMITS", replace(LIMITS, memory=100 << 20))
+    for _ in range(10):
+        columns = "tenant, ts, arrived, span_id, attributes"
+        values = "'default', now(), now64(9), randomFixedString(8), map('prompt', randomPrintableASCII(3000))"
+        store.command(f"INSERT INTO {TABLE} ({columns}) SELECT {values} FROM numbers(3000)")
+
+    repair(store)
+
+    assert count_spans(store) == 30_000
 
 
 def test_insert_that_began_before_the_exchange_is_awaited(server, store, insert):
