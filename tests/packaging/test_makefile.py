@@ -310,6 +310,8 @@ def test_targets_in_readme_and_ci_exist():
     readme_targets = re.findall(pattern, (ROOT / "README.md").read_text(), re.MULTILINE)
     assert {"demo", "test"} <= set(readme_targets) <= listed_targets()
     ci_targets = re.findall(r"^ *run((?: [a-z][a-z-]*)+)", (ROOT / ".ci/run").read_text(), re.MULTILINE)
-    assert {"check", "test", "test-enumerating", "test-scheduled"} <= set(" ".join(ci_targets).split()) <= listed_targets()
+    assert (
+        {"check", "test", "test-enumerating", "test-scheduled"} <= set(" ".join(ci_targets).split()) <= listed_targets()
+    )
     checks = re.search(r"^check:(.*)##", (ROOT / "Makefile").read_text(), re.MULTILINE)[1]
     assert {"docs", "lint", "pins", "types"} <= set(checks.split())
