@@ -21,12 +21,18 @@ from spanhouse_query.metrics.clickhouse.tier_coverage import lacks_points, list_
 from spanhouse_query.metrics.identity.identities import Identities
 from spanhouse_query.metrics.identity.learning import read_identities
 from spanhouse_query.metrics.refusals import count_refusals, describe_refusal
+from spanhouse_query.metrics.series.aggregation import aggregate
 from spanhouse_query.metrics.series.annotations import add_warning
 from spanhouse_query.metrics.series.limits import Budget
 from spanhouse_query.metrics.series.matrix import Matrix
 from spanhouse_query.metrics.series.metric import CatalogueEntry, Metric
 from spanhouse_query.metrics.series.raw_samples import split_histogram_series, split_series
-from spanhouse_query.metrics.series.resolution import evaluate_whole_windows, split_by_resolution
+from spanhouse_query.metrics.series.resolution import (
+    evaluate_where_present,
+    evaluate_whole_windows,
+    needs_presence,
+    split_by_resolution,
+)
 from spanhouse_query.metrics.series.selector import Selector
 from spanhouse_query.metrics.series.source import Exemplar, Grouping, RawSeries, Selection, Series, WindowQuery
 from spanhouse_query.store_access.query_cache import TenantCache
@@ -106,6 +112,10 @@ class StoredMetrics:
         for part, resolution in split_by_resolution(query, resolutions, self._reader.now // MILLISECOND_NS):
             if resolution is None or part.function in INSTANT_FUNCTIONS or evaluation.can_use_minutes(part):
                 matrices.append(await evaluate(part))
+            elif needs_presence(part, resolution) and grouping:
+                matrices.append(await to_thread.run_sync(aggregate, await self.evaluate(selection, part), grouping))
+            elif needs_presence(part, resolution):
+                matrices.append(await evaluate_where_present(part, resolution, evaluate))
             else:
                 matrices.append(await evaluate_whole_windows(part, resolution, evaluate))
         return matrices[0] if len(matrices) == 1 else await to_thread.run_sync(Matrix.join_steps, matrices)

@@ -80,17 +80,38 @@ async def evaluate_whole_windows(
     ends = round_up(steps.instants, unit)
     has_whole_start = (steps.instants - query.window) % unit == 0
     has_stored_end = (ends == steps.instants) | (steps.instants >= resolution.until)
-    if (has_whole_start & has_stored_end).all():
+    function = "rate" if query.function == "irate" else query.function  # rollups lack the last two points
+    if function == query.function and (has_whole_start & has_stored_end).all():
         return await evaluate(query)
     warn_of_estimate(resolution.name)
     spacing = steps.step if steps.step % unit == 0 else max(1, steps.step // _TOLERANCE // unit) * unit
     first = int(ends[0])
     columns = (ends - first) // spacing
     grid = Steps(first, first + int(columns[-1]) * spacing, spacing)
-    function = "rate" if query.function == "irate" else query.function  # rollups lack the last two points
     matrix = await evaluate(WindowQuery(function, grid, window, query.parameters))
     matrix = matrix.take_steps(columns).drop_empty()
     return matrix.scale(query.window / window) if function in _TOTALS else matrix
+
+
+def needs_presence(query: WindowQuery, resolution: Resolution) -> bool:
+    """Return whether a function gives a series its full value in a rollup window, however briefly it existed there."""
+    is_of_values = query.function.endswith("_over_time") and query.function not in _TOTALS
+    return is_of_values and query.window < resolution.window
+
+
+async def evaluate_where_present(
+    query: WindowQuery, resolution: Resolution, evaluate: Callable[[WindowQuery], Awaitable[Matrix]]
+) -> Matrix:
+    """Do what `evaluate_whole_windows` does, but leave out the steps at which a series did not exist.
+
+    If a pod is replaced every two hours, a day has twelve series. Without this, their sum would be twelve times too
+    high at each step. evaluate: must not aggregate series.
+    """
+    estimate = await evaluate_whole_windows(query, resolution, evaluate)
+    newest = await evaluate(WindowQuery("instant", query.steps, query.window))
+    # Joined as if they were consecutive, both have each series in the same row.
+    both, count = Matrix.join_steps([estimate, newest]), query.steps.count
+    return both.take_steps(np.arange(count)).mask(both.present[:, count:]).drop_empty()
 
 
 def find_current(samples: Samples, steps: Steps, lookback: int, unit: int) -> Bools:

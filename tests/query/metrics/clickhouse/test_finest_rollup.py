@@ -49,6 +49,7 @@ EXPRESSIONS = {
     "irate(jobs_total[5m])": 2,
     "sum(rate(jobs_total[2h15s]))": 2,
     "increase(jobs_total[7m])": 840,
+    "sum(max_over_time(connections[30s]))": 10,
     "deltas_total": 30,
     "rate(deltas_total[2m])": 1,
     "increase(deltas_total[5m])": 300,
@@ -98,6 +99,11 @@ def create_metrics():
     return [
         gauge("level", *(number(40, at=at) for _, at in points), unit=""),
         gauge("brief", *(number(1, at=at * SECOND) for at in range(JOB, JOB + 601, INTERVAL)), unit=""),
+        # A new pod follows every two hours.
+        gauge("connections", *(number(10, {"pod": str(n // 240)}, at=at) for n, at in points), unit=""),
+        counter(
+            "crashing", *(number(60 * (n % 4 + 1), at=at, started=at - (n % 4 + 1) * interval) for n, at in points)
+        ),
         counter("jobs", *(number(60 * n, at=at, started=started) for n, at in points)),
         counter("deltas", *(number(30, at=at, started=at - interval) for _, at in points), temporality=DELTA),
         histogram("wait", *buckets),
@@ -161,6 +167,17 @@ def test_functions_of_neighbouring_points_have_no_estimate_from_hours(old, funct
     points, (warning,) = old.promql(f"{function}(jobs_total[1h])", start, start, 1)
     assert points == {}
     assert warning.endswith(f"{function}() has no result where only rollups by hour remain")
+
+
+def test_irate_of_deltas_has_values_for_whole_windows(old):
+    start = AFTERNOONS["hour"]
+    assert old.promql("irate(deltas_total[1h])", start, start, 1)[0] == {start: pytest.approx(1)}
+
+
+def test_counter_with_hundreds_of_resets_is_read_from_minutes(old):
+    start = MINUTES_START // HOUR * HOUR + 2 * HOUR
+    points, _ = old.promql("rate(crashing_total[10m])", start, start + 5 * HOUR, 60)
+    assert points == pytest.approx(dict.fromkeys(range(start, start + 5 * HOUR + 1, 60), 2), rel=0.02)
 
 
 def test_series_has_values_only_while_it_existed(old):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -16,6 +17,7 @@ from spanhouse_storage.counter_resets import CounterPoint, is_reset
 
 from spanhouse_query.metrics.clickhouse.minutes.hour_part import MINUTES_PER_HOUR, HourPart
 from spanhouse_query.metrics.clickhouse.points.columns import SERIES, Column, RowIndex
+from spanhouse_query.metrics.clickhouse.tier_coverage import lacks_points
 from spanhouse_query.metrics.series.arrays import Bools, Floats, Integers
 from spanhouse_query.metrics.series.source import Series, WindowQuery
 from spanhouse_query.store_access.reader import Reader
@@ -47,7 +49,7 @@ _HOURS = f"""
 SELECT %s, mapFromArrays({_RESET_KEYS}, lost) AS resets FROM metric_numbers_1m
 WHERE tenant = {{tenant:String}} AND metric IN {{metrics:Array(String)}}
     AND until > toDateTime({{after:UInt32}}, 'UTC') AND until <= toDateTime({{until:UInt32}}, 'UTC')"""
-# The cost of a reset grows with the number of windows that contain it.
+# The cost of a reset grows with the number of windows that contain it. With more, points are read if they exist.
 _MAX_RESETS = 100
 
 
@@ -137,10 +139,11 @@ async def read_minutes(reader: Reader, series: Sequence[Series], hours: Hours, *
         sql += " AND series IN {ids:Array(UInt64)}"
         parameters["ids"] = [s.ids[0] for s in series]
     answer = await reader.raw(sql, output="Native", settings=_SETTINGS, **parameters)
-    return await to_thread.run_sync(_build_rollup, answer, RowIndex([s.ids for s in series]), hours)
+    max_resets = math.inf if lacks_points(reader, hours.after) else _MAX_RESETS
+    return await to_thread.run_sync(_build_rollup, answer, RowIndex([s.ids for s in series]), hours, max_resets)
 
 
-def _build_rollup(answer: bytes, index: RowIndex, hours: Hours) -> MinuteRollup:
+def _build_rollup(answer: bytes, index: RowIndex, hours: Hours, max_resets: float) -> MinuteRollup:
     """Arrange database rows, each of which holds one hour of a series. Series that are not in the index are ignored."""
     stored = _parse(answer)
     row, hour = index.rows_of(stored["series"]), hours.numbers(stored["until_seconds"])
@@ -158,7 +161,7 @@ def _build_rollup(answer: bytes, index: RowIndex, hours: Hours) -> MinuteRollup:
     resets = Resets.joined([within_hours, _find_resets_between_hours(answer, stored, newest, row[newest], hours)])
     resets = resets[(resets.minute_before >= 0) & (resets.minute_after >= 0)]
 
-    is_sufficient = np.bincount(resets.row, minlength=index.rows) <= _MAX_RESETS
+    is_sufficient = np.bincount(resets.row, minlength=index.rows) <= max_resets
     is_sufficient[row[newest[stored["is_finite"][newest] == 0]]] = False
     return MinuteRollup(answer, offsets, hours.part.width, resets[is_sufficient[resets.row]], is_sufficient)
 
