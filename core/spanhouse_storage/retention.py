@@ -16,7 +16,7 @@ from spanhouse_storage.schema_changes import change_schema
 from spanhouse_storage.sql import literal
 from spanhouse_storage.store import Store
 from spanhouse_storage.tables import TTLS, Period, Ttl
-from spanhouse_storage.ttl_rules import TtlRules
+from spanhouse_storage.ttl_rules import LONGEST_PLAIN_PERIOD, TtlRules
 
 logger = logging.getLogger(__name__)
 
@@ -24,6 +24,7 @@ TABLE_TTL = "extract(engine_full, ' TTL (.*?)( SETTINGS|$)')"
 """SQL for the TTL clause of a table in `system.tables`, for `TtlRules.parse`."""
 # Without this setting, each change of a TTL downloads and rewrites all cold parts.
 _KEEP_PARTS = "materialize_ttl_recalculate_only = 1"
+_LAST_TIME = "'2106-01-01 00:00:00'"
 _TABLES = f"""
 SELECT name, {TABLE_TTL} AS ttl, storage_policy, position(engine_full, '{_KEEP_PARTS}') > 0 AS keeps_parts
 FROM system.tables WHERE database IN (currentDatabase(), {{shard_database:String}})
@@ -165,7 +166,12 @@ def _set_ttls(
 
 def _ttl_sql(ttl: Ttl, retention: Retention) -> str:
     seconds = getattr(retention, ttl.period)
-    return "" if seconds is None else f"{ttl.time} + toIntervalSecond({seconds + ttl.margin})"
+    if seconds is None:
+        return ""
+    interval = f"toIntervalSecond({seconds + ttl.margin})"
+    if seconds <= LONGEST_PLAIN_PERIOD:
+        return f"{ttl.time} + {interval}"
+    return f"toDateTime(least(toDateTime64({ttl.time}, 0) + {interval}, toDateTime64({_LAST_TIME}, 0, 'UTC')))"
 
 
 def _without_spaces(expression: str) -> str:

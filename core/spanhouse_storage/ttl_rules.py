@@ -9,6 +9,8 @@ from spanhouse_runtime.units import DAY_S, HOUR_S, MINUTE_S
 
 POSTPONEMENT = "toIntervalYear(30)"  # the times of ClickHouse end in 2106
 """SQL for how much longer restored rows are stored until a retention is applied."""
+LONGEST_PLAIN_PERIOD = 30 * 366 * DAY_S
+"""A longer period could end after 2106. The sum would then wrap around to the past, and delete all rows."""
 
 _QUOTED = re.compile(r"'(?:\\.|[^'\\])*'|`(?:\\.|[^`\\])*`")
 _INNERMOST_BRACKETS = re.compile(r"[(\[][^()\[\]]*[)\]]")

@@ -2,7 +2,7 @@ import time
 
 import pytest
 from spanhouse_storage import Retention, apply_retention, migrate
-from spanhouse_storage.retention import read_unfinished_changes
+from spanhouse_storage.retention import read_periods, read_unfinished_changes
 from spanhouse_storage.tables import TTLS
 
 from tests.support.polling import eventually
@@ -37,6 +37,20 @@ def test_expired_rows_are_deleted(empty_store, tmp_path, spans_table):
     assert spans_table in apply_retention(empty_store, SHORT)
 
     eventually(lambda: count_rows(empty_store) == dict.fromkeys(count_rows(empty_store), 1))
+
+
+@pytest.mark.slow
+def test_period_that_ends_after_2106_deletes_nothing(empty_store, tmp_path):
+    century = Retention(days=36_600 * DAY)
+    migrate(empty_store)
+    apply_retention(empty_store, century)
+    insert_old_span(empty_store, tmp_path, 0.1)
+
+    for table in ("resources", "red_1d"):
+        empty_store.command(f"OPTIMIZE TABLE {table} FINAL")
+        assert empty_store.rows(f"SELECT count() AS n FROM {table}") == [{"n": 1}]
+    assert read_periods(empty_store)["days"] == century.days
+    assert apply_retention(empty_store, century) == []
 
 
 @pytest.mark.slow

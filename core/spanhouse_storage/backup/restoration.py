@@ -22,7 +22,7 @@ from spanhouse_storage.data_dir import DataDirectory
 from spanhouse_storage.retention import cancel_changes
 from spanhouse_storage.store import Store, open_store
 from spanhouse_storage.tables import TTLS, Period
-from spanhouse_storage.ttl_rules import POSTPONEMENT, TtlRules
+from spanhouse_storage.ttl_rules import LONGEST_PLAIN_PERIOD, POSTPONEMENT, TtlRules
 
 _TTL_CLAUSE = re.compile(rb"^TTL (.*)\n", re.MULTILINE)
 _WITH_ROWS = "SELECT DISTINCT table FROM system.parts WHERE database = currentDatabase() AND active AND rows > 0"
@@ -121,7 +121,8 @@ def _postpone_expiry(store: Store, ttls: Mapping[str, TtlRules]) -> None:
     for table, rules in ttls.items():
         time = TTLS[table].time
         # The period stays in the clause for a start that sets none. The sum overflows for rows that never expire.
-        expiry = f"greatest({time}, {time} + toIntervalSecond({rules.seconds}) + {POSTPONEMENT})"
+        seconds = min(rules.seconds, LONGEST_PLAIN_PERIOD)
+        expiry = f"greatest({time}, {time} + toIntervalSecond({seconds}) + {POSTPONEMENT})"
         clause = TtlRules(expiry, rules.others).clause
         store.command(f"ALTER TABLE {table} MODIFY TTL {clause} SETTINGS mutations_sync = 1")
 
