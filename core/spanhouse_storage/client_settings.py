@@ -110,6 +110,7 @@ RESET_SETTINGS = (
     *("input_format_allow_errors_num", "input_format_allow_errors_ratio", "input_format_null_as_default"),
     *("input_format_defaults_for_omitted_fields", "input_format_native_allow_types_conversion"),
     *("input_format_skip_unknown_fields", "insert_null_as_default", "implicit_transaction"),
+    "max_partitions_per_insert_block",
     # Changes of tables.
     *("data_type_default_nullable", "flatten_nested", "create_if_not_exists", "force_primary_key_reverse_order"),
     *("alter_sync", "lightweight_deletes_sync", "lightweight_delete_mode", "alter_update_mode", "apply_patch_parts"),

@@ -87,9 +87,11 @@ class UserProfile:
     def require(self, client: Client, settings: Settings) -> None:
         """Raise StoreError unless the server allows all settings, apart from limits and hints."""
         if forbidden := _find_forbidden(client, self.fit(settings)):
+            is_frozen = self._settings["readonly"].value == "1"
+            remedy = "set `readonly` to 2 or 0" if is_frozen else "remove the constraint"
             raise StoreError(
-                f"{self._owner} forbids {_describe(forbidden)}, which Spanhouse needs; remove the constraint, or use "
-                "another `store_user`"
+                f"{self._owner} forbids {_describe(forbidden)}, which Spanhouse needs; {remedy}, or use another "
+                "`store_user`"
             )
 
     def fit(self, settings: Settings) -> Settings:

@@ -23,6 +23,7 @@ CHANGED = {
     "async_insert": 1,
     "wait_for_async_insert": 0,
     "deduplicate_insert": "disable",
+    "max_partitions_per_insert_block": 10,
     "timeout_overflow_mode": "break",
     "session_timezone": "Asia/Kolkata",
 }
