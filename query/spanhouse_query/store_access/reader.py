@@ -21,11 +21,13 @@ from spanhouse_query.store_access.expiry import DataKind, describe_expiry, expir
 from spanhouse_query.store_access.free_memory import require_memory
 from spanhouse_query.store_access.inexact_calls import InexactCalls
 from spanhouse_query.store_access.query_cache import QueryCache, TenantCache
-from spanhouse_query.store_access.tiers import TierName
-from spanhouse_query.store_access.time_range import MAX_STORED_TIME, TimeRange
+from spanhouse_query.store_access.tiers import MINUTE_TIER, TierName, finest_tier
+from spanhouse_query.store_access.time_range import MAX_STORED_TIME, TimeRange, format_instant
 from spanhouse_query.tracer import tracer
 
 T = TypeVar("T")
+
+_NOTABLE_WIDENING = 1.1  # a month that begins some minutes earlier needs no warning
 
 WITHIN_SHARD = "/* within one shard */"
 """In a statement, this lets each shard run the subqueries on its own rows. See `keep_on_shards`."""
@@ -387,6 +389,8 @@ class Reader:
             others["estimated"] = format_range(calls.minutes).model_dump(by_alias=True) | {"share": calls.share}
         elif calls:
             ranges["left_out"], truncated = calls.minutes, True
+        if effective := ranges.get("effective"):
+            self._warn_of_widening(effective)
         others["kept_from"] = others.get("kept_from") or self._expired_before
         return Meta(
             rows_read=self.rows_read,
@@ -402,6 +406,17 @@ class Reader:
             damage=self.find_damage(*ranges.values()),
             **others | {name: format_range(value) for name, value in ranges.items()},
         )
+
+    def _warn_of_widening(self, effective: TimeRange) -> None:
+        """Say so if an answer is for a much longer range than requested, because the finer rollups have expired."""
+        requested = self.time_range
+        if self.warnings or not self._retention:  # queries of metrics have said it already
+            return
+        tier = finest_tier(requested.start, self._retention, self.now)
+        is_much_longer = effective.end - effective.start > (requested.end - requested.start) * _NOTABLE_WIDENING
+        if tier is not MINUTE_TIER and is_much_longer:
+            times = f"{format_instant(effective.start)} to {format_instant(effective.end)}"
+            self.warn(f"Only rollups by {tier.name} remain of this time, so the answer is for {times}.")
 
     def _deleted_by_size(self, kind: DataKind) -> int:
         if kind == "points":
