@@ -43,10 +43,14 @@ def expiry_time(store: Store, now: int) -> int:
     return now - store.expiry_hold.held_seconds() if store.expiry_hold else now
 
 
+def is_disk_full(store: Store, min_free_bytes: int) -> bool:
+    """Return whether the embedded engine has too little space for new data. That of a server is unknown."""
+    return store.spare_space is not None and store.spare_space.free_bytes() < max(min_free_bytes, SPARE_BYTES)
+
+
 def end_hold_if_full(store: Store, min_free_bytes: int) -> None:
     """Let data expire at once if the disk has too little space for new data."""
-    hold, spare_space = store.expiry_hold, store.spare_space
-    if hold and spare_space and hold.is_active() and spare_space.free_bytes() < max(min_free_bytes, SPARE_BYTES):
+    if (hold := store.expiry_hold) and hold.is_active() and is_disk_full(store, min_free_bytes):
         logger.warning("the disk is full, so expired data is deleted although the clock has jumped")
         hold.end()
 

@@ -34,6 +34,14 @@ _UNFINISHED = """
 SELECT table, mutation_id FROM system.mutations
 WHERE database = currentDatabase() AND NOT is_done AND command LIKE '%MATERIALIZE TTL%'
 """
+# An hour that has waited for a day will never be rolled up, so it must not keep a period from becoming shorter.
+_WITHOUT_ROLLUP = """
+SELECT 1 FROM (SELECT tenant, until, max(arrived) AS newest FROM metric_arrivals GROUP BY tenant, until) AS a
+LEFT JOIN (SELECT * FROM metric_rolled FINAL WHERE seconds = 3600) AS r ON r.tenant = a.tenant AND r.until = a.until
+WHERE a.newest > greatest(r.published, now64(3) - INTERVAL 1 DAY)
+    AND a.until < now() - toIntervalSecond({age:UInt32}) + INTERVAL 2 HOUR
+LIMIT 1
+"""
 _KILL = "KILL MUTATION WHERE database = currentDatabase() AND table = {table:String} AND mutation_id = {id:String}"
 
 
@@ -73,6 +81,11 @@ def read_periods(store: Store) -> dict[Period, int]:
             ttl = TTLS[table]
             periods[ttl.period] = max(rules.seconds - ttl.margin, periods.get(ttl.period, 0))
     return periods
+
+
+def has_points_without_rollup(store: Store, age: int) -> bool:
+    """Return whether metric points of about this age in seconds, or older ones, still wait for their rollups."""
+    return bool(store.rows(_WITHOUT_ROLLUP, {"age": age}))
 
 
 def read_unfinished_changes(store: Store) -> list[str]:

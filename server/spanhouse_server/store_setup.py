@@ -28,7 +28,7 @@ from spanhouse_storage import (
 )
 from spanhouse_storage.cold_storage import check_cold_storage
 from spanhouse_storage.errors import DiskFull, code_of
-from spanhouse_storage.expiry import Expiry, end_hold_if_full
+from spanhouse_storage.expiry import Expiry, end_hold_if_full, is_disk_full
 from spanhouse_storage.retention import drop_expired_data, read_ttls
 from spanhouse_storage.retention_cutoffs import record_cutoffs
 from spanhouse_storage.secret_keys import UnreadableSecret
@@ -40,7 +40,12 @@ from spanhouse_server.component_config import retention, store_config
 from spanhouse_server.configuration.settings import Settings
 from spanhouse_server.errors import ConfigurationError
 from spanhouse_server.shutdown import Shutdown
-from spanhouse_server.stored_retention import keep_longer_periods, report_kept_periods, with_cutoffs
+from spanhouse_server.stored_retention import (
+    keep_longer_periods,
+    keep_points_without_rollup,
+    report_kept_periods,
+    with_cutoffs,
+)
 
 logger = logging.getLogger("spanhouse")
 
@@ -75,6 +80,8 @@ async def choose_periods(store: Store, settings: Settings) -> Settings:
     """Return the settings with the periods of retention that apply to this store. Raises StoreError."""
     effective = await asyncio.to_thread(keep_longer_periods, store, settings)
     report_kept_periods(settings, effective)
+    if not is_disk_full(store, _min_free_bytes(settings)):
+        effective = await asyncio.to_thread(keep_points_without_rollup, store, effective)
     return await asyncio.to_thread(with_cutoffs, store, effective)
 
 

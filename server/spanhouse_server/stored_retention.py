@@ -12,7 +12,7 @@ from dataclasses import replace
 
 from spanhouse_runtime.units import format_duration_s
 from spanhouse_storage import Store
-from spanhouse_storage.retention import read_periods
+from spanhouse_storage.retention import has_points_without_rollup, read_periods
 from spanhouse_storage.retention_cutoffs import find_new_cutoffs, read_cutoffs
 from spanhouse_storage.tables import Period
 
@@ -33,6 +33,25 @@ def keep_longer_periods(store: Store, settings: Settings) -> Settings:
         option = f"retention_{period}"
         if option not in settings.chosen_options and stored.get(period, 0) > getattr(settings, option):
             settings = replace(settings, **{option: stored[period]})
+    return _with_ordered_periods(settings)
+
+
+def keep_points_without_rollup(store: Store, settings: Settings) -> Settings:
+    """Return the settings with the store's period of points, if a shorter one would delete some before their rollup."""
+    stored, requested = read_periods(store).get("points", 0), retention(settings).points
+    if stored <= requested or not has_points_without_rollup(store, requested):
+        return settings
+    logger.warning(
+        "old metric points have arrived that are not rolled up yet, so points stay for %s instead of %s; restart "
+        "Spanhouse in some minutes to shorten their period",
+        format_duration_s(stored),
+        format_duration_s(requested),
+    )
+    return _with_ordered_periods(replace(settings, retention_points=stored))
+
+
+def _with_ordered_periods(settings: Settings) -> Settings:
+    """Raise each period that is shorter than one that it must cover."""
     for finer, coarser in RETENTION_ORDER:
         seconds, limit = getattr(settings, finer), getattr(settings, coarser)
         if seconds and limit and limit < seconds:
@@ -53,7 +72,7 @@ def report_kept_periods(configured: Settings, effective: Settings) -> None:
             continue
         requested, kept = (format_duration_s(getattr(settings, option)) for settings in (configured, effective))
         if option in configured.chosen_options:
-            finer = next(finer for finer, coarser in RETENTION_ORDER if coarser == option)
+            *_, finer = (finer for finer, coarser in RETENTION_ORDER if coarser == option)
             message = "%s is %s instead of %s, because it must be at least %s; set that option too"
             logger.warning(message, option, kept, requested, finer)
         else:

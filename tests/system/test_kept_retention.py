@@ -6,10 +6,12 @@ from dataclasses import replace
 import pytest
 from spanhouse_server.component_config import retention
 from spanhouse_server.configuration.loading import load
-from spanhouse_server.stored_retention import keep_longer_periods
-from spanhouse_storage import Retention, apply_retention, migrate
+from spanhouse_server.stored_retention import keep_longer_periods, keep_points_without_rollup
+from spanhouse_storage import METRICS, Retention, apply_retention, migrate
 
+from tests.engines.answers import roll_up_metrics
 from tests.support.command import invoke_command, running_server
+from tests.support.metrics import gauge, metrics_request, metrics_segment, number
 from tests.support.polling import eventually
 from tests.support.spans import SECOND, SERVER, request, span
 
@@ -68,12 +70,31 @@ def test_raised_periods_do_not_expect_what_the_shorter_ones_have_deleted(tmp_pat
         with running_server("up", data, *QUIET, "--retention-spans=30d", "--retention-minutes=30d") as server:
             search = server.get_json("/api/v1/traces", **old_range)
             services = server.get_json("/api/v1/services", **old_range)
+            short = server.get_json("/api/v1/services", from_="now-481h", to="now-28850m")
             assert server.stop() == 0
 
         assert search["traces"] == []
         assert "have expired (retention_spans)" in search["meta"]["warnings"][0]
         assert [service["requests"] for service in services["services"]] == [1]
         assert "minute" not in services["meta"]["tiers"]
+        assert short["meta"]["warnings"][0].startswith("Only rollups by hour remain of this time")
+
+
+def test_points_stay_until_they_are_rolled_up(empty_store, tmp_path, caplog):
+    def choose():
+        settings = load({"retention_points": "2d", "retention_minutes": "7d"}, environment={}).settings
+        return retention(keep_points_without_rollup(empty_store, settings))
+
+    migrate(empty_store)
+    apply_retention(empty_store, Retention())
+    stock = gauge("stock", number(40, at=time.time_ns() - 5 * DAY * SECOND))
+    (tmp_path / "segment").write_bytes(metrics_segment([metrics_request({"web": [stock]})]))
+    empty_store.insert_segment(tmp_path / "segment", "old", METRICS)
+
+    assert (choose().points, choose().minutes) == (30 * DAY, 30 * DAY)
+    assert "not rolled up yet" in caplog.text
+    roll_up_metrics(empty_store)
+    assert (choose().points, choose().minutes) == (2 * DAY, 7 * DAY)
 
 
 def test_only_periods_that_are_not_set_follow_the_store(empty_store):

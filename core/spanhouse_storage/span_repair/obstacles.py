@@ -16,7 +16,7 @@ from spanhouse_storage.span_key import COPY, TABLE, RepairBlocked
 from spanhouse_storage.span_repair.definitions import local_name, on_all_servers
 from spanhouse_storage.sql import literal
 
-GRANT_REMEDY = "give the collectors' `store_user` the privileges in docs/reference/configuration.md"
+_GRANT_REMEDY = "give the collectors' `store_user` the privileges in docs/reference/configuration.md"
 _PRIVILEGES = ("CREATE TABLE", "DROP TABLE", "ALTER DELETE", "INSERT", "SELECT")
 _DATABASE = "SELECT any(engine) AS engine FROM system.databases WHERE name = {database:String}"
 _ROWS = "SELECT sum(total_rows) AS count FROM system.tables WHERE database = {database} AND name = {table}"
@@ -48,7 +48,7 @@ async def require_repairable(pool: QueryPool, layout: Layout) -> None:
     except StoreError as error:
         if not is_denied(error):
             raise
-        raise RepairBlocked(str(error), GRANT_REMEDY) from error
+        raise RepairBlocked(str(error), _GRANT_REMEDY) from error
 
 
 async def has_space_now(pool: QueryPool, layout: Layout) -> bool:
@@ -96,7 +96,8 @@ async def is_granted(pool: QueryPool, privilege: str, table: str) -> bool:
 async def _require_privileges(pool: QueryPool, layout: Layout) -> None:
     for table in (local_name(layout, TABLE), local_name(layout, COPY)):
         if missing := [privilege for privilege in _PRIVILEGES if not await is_granted(pool, privilege, table)]:
-            raise RepairBlocked(f"the ClickHouse user lacks {', '.join(missing)} on {table}", GRANT_REMEDY)
+            remedy = f"give the collectors' `store_user` all privileges on the database {layout.shard_database}"
+            raise RepairBlocked(f"the ClickHouse user lacks {', '.join(missing)} on {table}", remedy)
     await pool.rows("SELECT count() FROM system.processes")
 
 

@@ -29,8 +29,9 @@ _PRECEDENCE = ("default", "file", "environment", "flag")
 # Everything before the host of a URL may contain a password, also in an invalid URL.
 _CREDENTIALS = re.compile(r"(\w+://)?.*@", re.DOTALL)
 RETENTION_ORDER = (
+    ("retention_points", "retention_minutes"),
     *pairwise(("retention_spans", "retention_minutes", "retention_hours", "retention_days")),
-    *(("retention_spans", "retention_important"), ("retention_points", "retention_minutes")),
+    ("retention_spans", "retention_important"),
 )
 _FOLLOW_SPANS = ("retention_important", "retention_minutes", "retention_hours")
 _COLD_STORAGE = ("cold_storage_policy", "cold_volume", "cold_after")

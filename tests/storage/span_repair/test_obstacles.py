@@ -56,7 +56,7 @@ def test_missing_privilege_is_named_in_the_status_the_metric_and_by_verify(tmp_p
         )
 
         assert "lacks DROP TABLE on" in warning
-        assert "give the collectors' `store_user` the privileges" in warning
+        assert "give the collectors' `store_user` all privileges on the database default" in warning
         assert (verification.returncode, json.loads(verification.stdout)["format_problems"]) == (1, [warning])
         assert read_definition(store, COPY) is None
 
