@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -55,12 +56,13 @@ class QuarantineDirectory:
 
     def entries(self) -> list[QuarantineEntry]:
         """Return all quarantined files, oldest first."""
-        entries = [
-            _read_entry(signal, path, _metadata_path(directory, path), is_retry_pending=is_retry_pending)
-            for signal, directory in self._directories.items()
-            for location, is_retry_pending in ((directory, False), (directory / RETRY_DIRECTORY, True))
-            for path in _list_files(location)
-        ]
+        entries = []
+        for signal, directory in self._directories.items():
+            for location, is_retry_pending in ((directory, False), (directory / RETRY_DIRECTORY, True)):
+                for path in _list_files(location):
+                    metadata_path = _metadata_path(directory, path)
+                    with suppress(FileNotFoundError):  # a collector has just taken it
+                        entries.append(_read_entry(signal, path, metadata_path, is_retry_pending=is_retry_pending))
         return sorted(entries, key=lambda entry: (entry.quarantined_at, entry.id))
 
     def measure(self) -> tuple[int, int]:
