@@ -6,7 +6,7 @@ import os
 import shutil
 import tempfile
 import threading
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 from importlib.metadata import version
 from importlib.util import find_spec
 from pathlib import Path
@@ -27,7 +27,7 @@ from spanhouse_storage.cluster.layout import SINGLE_SERVER
 from spanhouse_storage.config import EmbeddedConfig
 from spanhouse_storage.deduplication import forget_missing_parts, sync_logs
 from spanhouse_storage.engine import OTLP_PROTO, Settings, Signal
-from spanhouse_storage.engine_import import CONFIG_FILE, import_chdb, neutral_directory
+from spanhouse_storage.engine_import import CONFIG_FILE, TEMPORARY_FILES, import_chdb, neutral_directory, variable
 from spanhouse_storage.errors import StoreError, StoreUnavailable
 from spanhouse_storage.kill import ignore_idle_kills
 from spanhouse_storage.spare_space import SpareSpace
@@ -103,7 +103,16 @@ class EmbeddedEngine:
         return client
 
     def _start(self, settings: Settings | None) -> Client:
-        with _anonymous_file() as output, explaining_failure(self._path, output), neutral_directory():
+        temporary_files = self._path / TEMPORARY_FILES
+        with suppress(OSError):  # the engine explains it better
+            temporary_files.mkdir(parents=True, exist_ok=True)
+        with (
+            _anonymous_file() as output,
+            explaining_failure(self._path, output),
+            neutral_directory(),
+            # The engine ignores its setting `tmp_path`, and the system's directory is often in memory.
+            variable("TMPDIR", str(temporary_files)) if temporary_files.is_dir() else nullcontext(),
+        ):
             return self._connect(settings)
 
     def _connect(self, settings: Settings | None) -> Client:

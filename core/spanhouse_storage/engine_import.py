@@ -12,6 +12,8 @@ from pathlib import Path
 
 from spanhouse_storage.errors import StoreError
 
+TEMPORARY_FILES = "tmp"
+"""The directory of the engine for large sorts and groupings."""
 CONFIG_FILE = Path(__file__).absolute().with_name("config.xml")
 
 
@@ -41,15 +43,24 @@ def neutral_directory() -> Iterator[None]:
 
 
 @contextmanager
-def _utc() -> Iterator[None]:
-    """Set TZ for the engine, which reads it once and rejects valid values such as `CST-8`."""
-    previous = os.environ.get("TZ")
-    os.environ["TZ"] = "UTC"
+def variable(name: str, value: str) -> Iterator[None]:
+    """Set an environment variable while an engine starts, which reads it only then."""
+    previous = os.environ.get(name)
+    os.environ[name] = value
     try:
         yield
     finally:
         if previous is None:
-            del os.environ["TZ"]
+            del os.environ[name]
         else:
-            os.environ["TZ"] = previous
+            os.environ[name] = previous
+
+
+@contextmanager
+def _utc() -> Iterator[None]:
+    """Set TZ for the engine, which rejects valid values such as `CST-8`."""
+    try:
+        with variable("TZ", "UTC"):
+            yield
+    finally:
         time.tzset()

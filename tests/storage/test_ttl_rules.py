@@ -1,8 +1,8 @@
 import asyncio
-from contextlib import nullcontext
+from contextlib import closing, nullcontext
 
 import pytest
-from spanhouse_storage import DataDirectory, EmbeddedConfig, Retention, StoreConfig, apply_retention
+from spanhouse_storage import DataDirectory, EmbeddedConfig, Retention, StoreConfig, apply_retention, open_store
 from spanhouse_storage.backup.archive import open_archive
 from spanhouse_storage.backup.creation import back_up_all
 from spanhouse_storage.backup.restoration import restoring
@@ -13,7 +13,7 @@ from spanhouse_storage.ttl_rules import TtlRules
 
 DAY = 86_400
 RECOMPRESS = "toDateTime(ts) + toIntervalDay(2) RECOMPRESS CODEC(ZSTD(9))"
-MOVE = "toDateTime(ts, 'UTC') + toIntervalHour(5) TO DISK 'default'"
+MOVE = "toDateTime(ts, 'UTC') + toIntervalHour(5) TO DISK IF EXISTS 'default'"
 DELETE_SOME = "day + toIntervalDay(900) WHERE tenant IN ('a, b', 'c')"
 
 
@@ -81,6 +81,18 @@ def test_rules_of_an_operator_survive_all_changes_of_the_ttl(embedded_stores, tm
         apply_retention(store, Retention())
         assert read_ttl(store, "logs") == f"{logs_expiry(7)}, {MOVE}, {RECOMPRESS}"
         assert read_ttl(store, "red_1d") == DELETE_SOME
+
+
+@pytest.mark.slow
+@pytest.mark.not_on_cluster
+def test_embedded_table_opens_with_a_move_to_the_disk_of_earlier_engines(embedded_stores, tmp_path):
+    with embedded_stores.open(tmp_path) as store:
+        store.command(f"ALTER TABLE logs MODIFY TTL {MOVE}")
+    definition = tmp_path / "metadata/default/logs.sql"
+    definition.write_text(definition.read_text().replace(" IF EXISTS", ""))
+
+    with closing(open_store(StoreConfig(engine=EmbeddedConfig(path=tmp_path)))) as store:
+        assert read_ttl(store, "logs") == MOVE
 
 
 @pytest.mark.slow

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 from collections import Counter
 from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager, suppress
@@ -25,6 +26,7 @@ from spanhouse_storage.damage.table_files import (
     repair_definitions,
     repair_other_files,
 )
+from spanhouse_storage.engine_import import TEMPORARY_FILES
 from spanhouse_storage.errors import StoreError
 from spanhouse_storage.part_names import PartName, is_covered, parse_part_names
 from spanhouse_storage.sql import identifier
@@ -46,6 +48,8 @@ class Inspection:
         self._names: dict[str, list[PartName]] = {}
         if self._starts_engine:
             try:
+                for path in engine.glob(f"{TEMPORARY_FILES}/clickhouse-*"):  # of a process that was killed
+                    shutil.rmtree(path, ignore_errors=True)
                 remove_needless_files(engine)
                 restore_links(engine)
                 self._inventory = read_inventory(engine)

@@ -22,6 +22,7 @@ _REMEDY = "restore a backup, or copy the file of this name from one"
 _OF_FILE_MANAGERS = re.compile(r"\._.*|\.DS_Store|Thumbs\.db|desktop\.ini")
 _DEDUPLICATION_LOG = re.compile(r"deduplication_log_\d+\.txt")
 _UUID = re.compile(r"ATTACH TABLE _ UUID '([\w-]+)'")
+_MOVE = re.compile(r"TO (DISK|VOLUME) 'default'")
 _MUTATION = re.compile(rb"format version: \d+\ncreate time: [^\n\0]+\ncommands: [^\n\0]+\n(?:[^\n\0]+\n|tid: \(.*\))*")
 
 
@@ -55,6 +56,8 @@ def repair_definitions(engine: Path, copies: Mapping[str, str]) -> None:
                 raise StoreError(f"the definition of a table in {path} is damaged; {_REMEDY}")
             write_durably(path, [copy.encode()])
             logger.warning("%s was damaged or missing, and is restored from its copy", path)
+        elif _MOVE.search(text):  # since 26.12, the engine has another name for its only disk, and would not start
+            write_durably(path, [_MOVE.sub(r"TO \1 IF EXISTS 'default'", text).encode()])
 
 
 def require_definitions(engine: Path, tables: Collection[str]) -> None:
