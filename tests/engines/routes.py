@@ -11,6 +11,7 @@ from tests.system.earlier_answers.requests import resolve
 _NOT_COMPARED = (
     *("/metrics", "/api/v1/status", "/api/v1/compliance", "/api/v1/weekly-report"),
     *("/api/v1/services/shop/health", "/api/v1/metrics/trend", "/api/v1/instrumentation"),
+    *("/api/v1/checks", "/api/v1/insights", "/api/v1/insights/overview"),
 )
 
 

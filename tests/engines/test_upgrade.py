@@ -7,6 +7,7 @@ import time
 from contextlib import ExitStack, contextmanager
 
 import pytest
+from spanhouse_storage import migrate
 
 from tests.engines.answers import QUIET, send
 from tests.engines.engine_server import EngineServer, python_path
@@ -129,7 +130,8 @@ def test_shards_are_repaired_and_keep_their_spans(shop_data, earlier, engines, t
                 send(old, *requests)
         use("newest")
         ids = read_ids()
-        assert run_command("migrate", *shards.flags).returncode == 0
+        with shards.replicating_schema(), shards.open() as store:
+            migrate(store)
         second = shards.config_of(1).url
         with upgraded(tmp_path / "new", *shards.flags, module="tests.engines.replicating", SECOND_SHARD=second) as new:
             wait_for_repair(new)
