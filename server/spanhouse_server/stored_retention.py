@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import logging
 from dataclasses import replace
+from typing import Any
 
 from spanhouse_runtime.units import format_duration_s
 from spanhouse_storage import Store
@@ -29,11 +30,12 @@ _PERIODS: tuple[Period, ...] = ("spans", "minutes", "hours", "important", "logs"
 def keep_longer_periods(store: Store, settings: Settings) -> Settings:
     """Return the settings with the store's longer periods in place of defaults. Blocks, and raises StoreError."""
     stored = read_periods(store)
+    longer_periods: dict[str, Any] = {}
     for period in _PERIODS:
         option = f"retention_{period}"
         if option not in settings.chosen_options and stored.get(period, 0) > getattr(settings, option):
-            settings = replace(settings, **{option: stored[period]})
-    return _with_ordered_periods(settings)
+            longer_periods[option] = stored[period]
+    return _with_ordered_periods(replace(settings, **longer_periods))
 
 
 def keep_points_without_rollup(store: Store, settings: Settings) -> Settings:
