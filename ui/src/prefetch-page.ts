@@ -1,7 +1,7 @@
 /** Starts the requests that the current page needs while its code is still loading. */
 import { type ApiRequest, type Occasion, requestHeaders, requestUrl } from "./api/client";
 import { prefetch } from "./api/prefetch";
-import { comparedServicesRequest, incidentsRequest, isCompleteTraceId, queuesRequest, traceSpansRequest } from "./api/requests";
+import { comparedServicesRequest, incidentsRequest, incomingRequest, isCompleteTraceId, queuesRequest, traceSpansRequest } from "./api/requests";
 import { serviceMapRequest } from "./pages/map/map-request";
 import { parameter, pathSegments } from "./state/location";
 import { isLive } from "./state/range";
@@ -16,5 +16,6 @@ if (page === undefined || (page === "services" && !id)) {
   start(comparedServicesRequest());
   start(queuesRequest());
 }
+if (page === undefined) start(incomingRequest());
 if (page === "map" && !parameter("as")) start(serviceMapRequest());
 if (page === "traces" && id && isCompleteTraceId(id)) start(traceSpansRequest(id), "once");
