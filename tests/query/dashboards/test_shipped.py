@@ -22,6 +22,7 @@ from tests.support.spans import request, span
 pytestmark = pytest.mark.timeout(600)
 
 SECOND = 10**9
+HOUR = 3600 * SECOND
 SELECTED = {"service": "shop", "host": "web-1", "check": "home", "queue": "orders", "database": "postgresql"}
 SELECTED |= {"cluster": "east", "namespace": "shop"}
 # The path and the field with the data, for panels without PromQL.
@@ -58,9 +59,11 @@ def other_metrics(at):
         delta("system.disk.io", "By", direction="read"),
         delta("system.disk.io_time", "s", device="sda"),
         delta("system.network.io", "By", direction="receive"),
+        delta("system.network.io", "By", direction="transmit"),
         delta("system.network.errors", "{error}"),
         delta("system.network.dropped", "{packet}"),
         level("system.filesystem.utilization", "1", 0.5, {"mountpoint": "/"}),
+        level("spanhouse.agent.uptime", "s", 1, {}),
         level("probe.peer.success", "", 1, {}),
         level("probe.peer.duration", "s", 0.01, {}),
         level("probe.kafka.lag", "{message}", 7, {"topic": "orders", "group": "billing"}),
@@ -90,8 +93,9 @@ def server(tmp_path_factory):
         flags = [f"--checks-file={checks}", "--no-local-agent", "--self-metrics-interval=2s", "--segment-age=1s"]
         with running_server("up", directory / "data", *flags, "--query-timeout=4m") as server:
             earlier = time.time_ns() - 120 * SECOND
-            server.export(shop_spans(earlier))
-            server.export(other_metrics(earlier))
+            for at in (earlier - 3 * HOUR, earlier):
+                server.export(shop_spans(at))
+                server.export(other_metrics(at))
             server.export(cluster_metrics(earlier))
             server.export(logs_request({"shop": [record(at=time.time_ns())]}))
             flags = [f"--collector={server.http_url}", f"--data-dir={directory}/agent", "--host-name=web-1"]
@@ -151,6 +155,58 @@ def test_restarts_of_a_replaced_pod_still_count(service):
         parameters = {"query": expand(panels[title].queries[0].expr), "time": NOW // SECOND}
         series = service.get("/prometheus/api/v1/query", parameters, tenant=tenant)["data"]["result"]
         assert [each["value"][1] for each in series] == ["5"]
+
+
+def host_report(host, at, cpu=0.0, memory=0.0, received=0, sent=0):
+    traffic = {"receive": received, "transmit": sent}
+    points = [number(size, {"direction": name}, at=at, started=at - 30 * SECOND) for name, size in traffic.items()]
+    metrics = [
+        gauge("spanhouse.agent.uptime", number(1, at=at), unit="s"),
+        gauge("system.cpu.utilization", number(cpu, at=at)),
+        gauge("system.memory.utilization", number(memory, at=at)),
+        counter("system.network.io", *points, unit="By", temporality=DELTA),
+    ]
+    return metrics_request({"spanhouse-agent": metrics}, resource={"host.name": host, "service.instance.id": host})
+
+
+def requests_at(start, milliseconds, errors):
+    """Return ten requests."""
+    options = {"kind": Span.SPAN_KIND_SERVER, "start": start, "duration": milliseconds * 10**6}
+    return request({"shop": [span("GET /", error=index < errors, **options) for index in range(10)]})
+
+
+@pytest.mark.slow
+def test_whole_network_has_five_minutes_and_compares_the_last_hour_with_the_day_before(service):
+    tenant = fresh_tenant()
+    reports = [
+        host_report("a", NOW - 2 * MINUTE, cpu=0.2, memory=0.1, received=100, sent=1),
+        host_report("a", NOW - MINUTE, cpu=0.8, memory=0.3, received=200, sent=2),
+        host_report("b", NOW - MINUTE, cpu=0.1, memory=0.6, received=400, sent=4),
+        host_report("a", NOW - 10 * MINUTE, cpu=1.0, memory=1.0, received=800, sent=8),
+        *(host_report(host, NOW - 3 * HOUR) for host in "abc"),
+        *(host_report(host, NOW - 20 * HOUR) for host in "abcde"),
+        host_report("a", NOW - 30 * HOUR),
+    ]
+    for report in reports:
+        service.store.insert_metrics(tenant, report.SerializeToString())
+    periods = [(NOW - 30 * MINUTE, 400, 5), (NOW - 20 * HOUR, 100, 0), (NOW - 30 * HOUR, 900, 10)]
+    service.feed([requests_at(*period) for period in periods], tenant=tenant)
+
+    def read(title):
+        (panel,) = (panel for panel in shipped_dashboards()["hosts"].panels if panel.title == title)
+        results = {}
+        for query in panel.queries:
+            parameters = {"query": query.expr.replace('="$host"', '=~".*"'), "time": NOW // SECOND}
+            (series,) = service.get("/prometheus/api/v1/query", parameters, tenant=tenant)["data"]["result"]
+            results[query.legend] = pytest.approx(float(series["value"][1]), rel=0.02)
+        return results
+
+    assert read("CPU usage in five minutes") == {"Mean": 0.3, "Peak": 0.8}
+    assert read("Memory usage in five minutes") == {"Mean": 0.4, "Peak": 0.6}
+    assert read("Traffic in five minutes") == {"Received": 700, "Sent": 7}
+    assert read("Peers") == {"Last hour": 2, "Day before": 4}
+    assert read("Mean latency") == {"Last hour": 0.4, "Day before": 0.1}
+    assert read("Error rate") == {"Last hour": 0.5, "Day before": 0}
 
 
 def test_shipped_dashboards_are_listed(service):

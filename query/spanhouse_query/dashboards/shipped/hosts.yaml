@@ -141,6 +141,87 @@ panels:
   queries:
   - expr: topk(10, max by (host) (probe_peer_duration_seconds{host="$host", host!=""}))
 - type: text
+  title: The whole network
+  width: 12
+  height: 1
+- type: gauge
+  title: CPU usage in five minutes
+  description: The mean of all hosts, and the highest report of any.
+  width: 4
+  height: 3
+  display: value
+  unit: ratio
+  queries:
+  - expr: avg(avg_over_time(system_cpu_utilization_ratio{host="$host", host!=""}[5m]))
+    legend: Mean
+  - expr: max(max_over_time(system_cpu_utilization_ratio{host="$host", host!=""}[5m]))
+    legend: Peak
+- type: gauge
+  title: Memory usage in five minutes
+  description: The mean of all hosts, and the highest report of any.
+  width: 4
+  height: 3
+  display: value
+  unit: ratio
+  queries:
+  - expr: avg(avg_over_time(system_memory_utilization_ratio{host="$host", host!=""}[5m]))
+    legend: Mean
+  - expr: max(max_over_time(system_memory_utilization_ratio{host="$host", host!=""}[5m]))
+    legend: Peak
+- type: gauge
+  title: Traffic in five minutes
+  description: The sum of all hosts. Traffic between two of them counts as sent and as received.
+  width: 4
+  height: 3
+  display: value
+  unit: By
+  queries:
+  - expr: sum(increase(system_network_io_bytes_total{host="$host", host!="", direction="receive"}[5m]))
+    legend: Received
+  - expr: sum(increase(system_network_io_bytes_total{host="$host", host!="", direction="transmit"}[5m]))
+    legend: Sent
+- type: gauge
+  title: Peers
+  description: The hosts that reported in the last hour, and their mean number in the 24 hours before it.
+  width: 4
+  height: 3
+  display: value
+  queries:
+  - expr: count(count by (instance) (count_over_time(spanhouse_agent_uptime_seconds{host="$host"}[1h]))) or vector(0)
+    legend: Last hour
+  - expr: >-
+      avg_over_time(count(count by (instance)
+      (count_over_time(spanhouse_agent_uptime_seconds{host="$host"}[1h])))[1d:1h] offset 1h)
+    legend: Day before
+- type: gauge
+  title: Mean latency
+  description: Of the requests to all services on all hosts, in the last hour and in the 24 hours before it.
+  width: 4
+  height: 3
+  display: value
+  unit: s
+  queries:
+  - expr: histogram_avg(sum(increase(spanhouse_service_request_seconds[1h])))
+    legend: Last hour
+  - expr: histogram_avg(sum(increase(spanhouse_service_request_seconds[1d] offset 1h)))
+    legend: Day before
+- type: gauge
+  title: Error rate
+  description: Of the requests to all services on all hosts, in the last hour and in the 24 hours before it.
+  width: 4
+  height: 3
+  display: value
+  unit: ratio
+  queries:
+  - expr: >-
+      (sum(increase(spanhouse_service_requests_total{status_code="STATUS_CODE_ERROR"}[1h])) or vector(0))
+      / (sum(increase(spanhouse_service_requests_total[1h])) > 0)
+    legend: Last hour
+  - expr: >-
+      (sum(increase(spanhouse_service_requests_total{status_code="STATUS_CODE_ERROR"}[1d] offset 1h)) or vector(0))
+      / (sum(increase(spanhouse_service_requests_total[1d] offset 1h)) > 0)
+    legend: Day before
+- type: text
   title: Instances of services, on all hosts
   width: 12
   height: 1
