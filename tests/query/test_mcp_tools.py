@@ -119,6 +119,20 @@ def test_tools_select_an_environment(call, service, tenant, start):
         assert f" {size} requests" in call("get_service", service="web", environment=environment)
 
 
+@pytest.mark.slow
+def test_service_begins_with_its_requests_and_keeps_a_failing_call(call, service, tenant, start):
+    routes = [span(f"GET /{number}", kind=SERVER, start=start) for number in range(60)]
+    charges = [span("charge", kind=CLIENT, parent=root, start=start, error=True) for root in routes]
+    service.feed([request({"web": [*routes, *charges]})], tenant=tenant)
+
+    text = call("get_service", service="web", max_chars=2000)
+
+    requests, calls = text.split("\nRequests:\n")[1].split("\nOutgoing calls:\n")
+    assert requests.startswith('"GET /')
+    assert "more rows" in requests
+    assert calls.startswith('"charge" [client] [failing]')
+
+
 def test_service_has_its_findings(call, service, tenant, start):
     root = span(kind=SERVER, start=start)
     service.feed([request({"unknown_service:python": [root]})], tenant=tenant)

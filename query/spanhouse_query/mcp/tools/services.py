@@ -34,6 +34,7 @@ from spanhouse_query.mcp.tools.searches import error_row
 
 _USUAL_ERRORS = "usual errors"
 _HARMLESS_MARKS = frozenset({"new", _USUAL_ERRORS})
+_OPERATION_SECTIONS = {"request": "Requests", "call": "Outgoing calls", "step": "Inner steps"}
 _MAX_VERSIONS = 1000
 _MAX_FINDINGS = 10
 _MAX_ERROR_GROUPS = 5
@@ -109,10 +110,10 @@ async def get_service(source: Source, arguments: ServiceArguments) -> Report:
 async def _add_service_sections(report: Report, source: Source, arguments: ServiceArguments) -> None:
     """Add the operations of a service, its versions, and the faults of its instrumentation."""
     name, bounds = arguments.service, arguments.bounds
-    operations = await source.get("operations", service=name, compare="true", **bounds)
-    # The report may be shortened, so a failing call must not come after many healthy requests.
-    marked_first = sorted(operations["operations"], key=lambda row: not row["marks"])
-    report.add("Operations", (_requests_row(row, "operation") for row in marked_first))
+    operations = (await source.get("operations", service=name, compare="true", **bounds))["operations"]
+    # A shortened report keeps the first rows of each section, so healthy requests do not displace a failing call.
+    for role, title in _OPERATION_SECTIONS.items():
+        report.add(title, (_requests_row(row, "operation") for row in operations if row["role"] == role))
     versions = await source.get("versions", service=name, limit=_MAX_VERSIONS, **bounds)
     report.add("Versions", (_requests_row(row, "version") for row in versions["versions"] if row["version"]))
     audit = await source.get("list_findings", service=name, limit=_MAX_FINDINGS, **bounds | {"environment": ""})
