@@ -102,7 +102,8 @@ class Listing:
 
     async def read(self, apdex_t: int) -> list[Entry]:
         """Return those with spans in the range, with the longest total duration first."""
-        await self._load_view(self.red.effective.start)
+        # Only the previous period shows whether the first spans are in the range.
+        await self._load_view(self.previous_range.start if self._skips_empty_start else self.red.effective.start)
         current, _ = await run_both(self._read_totals(self.red, self.steps, apdex_t), self._read_roles(self.red))
         return [Entry(key, Observation(totals)) for key, totals in current.items()]
 

@@ -70,7 +70,14 @@ def test_trends_add_a_total_and_change_no_other_number(service, tenant, environm
     assert total["previous"]["requests"] == sum(row["previous"]["requests"] for row in rows if row["previous"])
 
 
-@pytest.mark.parametrize("path", ["services", "service-map/incoming"])
+@pytest.mark.parametrize(
+    ("path", "options"),
+    [
+        ("services", {"compare": "true", "trends": "true"}),
+        ("services", {"trends": "true"}),
+        ("service-map/incoming", {}),
+    ],
+)
 @pytest.mark.parametrize(
     ("minutes", "steps", "expected"),
     [
@@ -80,14 +87,12 @@ def test_trends_add_a_total_and_change_no_other_number(service, tenant, environm
         ([-70, -2, -1], "data", [0] * 29 + [4]),
     ],
 )
-def test_steps_can_begin_with_the_first_spans_of_an_installation(service, path, minutes, steps, expected):
+def test_steps_can_begin_with_the_first_spans_of_an_installation(service, path, options, minutes, steps, expected):
     traffic, tenant = Traffic(), fresh_tenant()
     for minute in minutes:
         traffic.requests(instance("web"), END + minute * MINUTE, 2)
     service.feed(traffic.exports(), tenant=tenant)
-    parameters = {"from": END - 60 * MINUTE, "to": END, "steps": steps}
-    if path == "services":
-        parameters |= {"compare": "true", "trends": "true"}
+    parameters = {"from": END - 60 * MINUTE, "to": END, "steps": steps, **options}
 
     total = service.get(f"/api/v1/{path}", parameters, tenant=tenant)["total"]
 
