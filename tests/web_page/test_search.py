@@ -272,6 +272,14 @@ def test_duration_is_corrected_for_clock_skew(session: BrowserSession) -> None:
     expect(page.get_by_role("row").get_by_label("clock")).to_have_count(0)
 
 
+def test_only_the_panel_of_a_moved_span_says_when_it_was_sent(session: BrowserSession) -> None:
+    def open_start(item: Span) -> Locator:
+        return session.open(f"{path_of(CALLER)}?span={item.span_id.hex()}").locator("dt:text-is('Start') + dd")
+
+    expect(open_start(CALLEE)).to_contain_text(re.compile(r"into the trace, sent as 5\.0\d s earlier$"))
+    expect(open_start(CALL)).to_contain_text(re.compile("10 ms into the trace$"))
+
+
 def test_slow_trace_gets_no_advice_about_time_range(session: BrowserSession) -> None:
     session.page.clock.install()
     session.page.route("**/api/v1/traces/*", lambda _: None)  # never answered
