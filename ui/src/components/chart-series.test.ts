@@ -21,6 +21,16 @@ test("lines that want the same colour get different ones, whatever their order",
   expect(styleSeries(lines.toReversed()).toReversed()).toEqual(styled);
 });
 
+test("eight services have only one shade of blue and one of purple, and none is grey", () => {
+  const styled = styleSeries(services(8).map((line) => ({ ...line, service: line.name })));
+  const count = (...numbers: number[]) =>
+    styled.filter(({ colour }) => numbers.some((number) => colour === `var(--c${number})`)).length;
+
+  expect(new Set(styled.map(({ colour }) => colour)).size).toBe(8);
+  expect([count(1, 5, 7), count(2, 6, 16)]).toEqual([1, 1]);
+  expect(styled.filter(({ isMuted }) => isMuted)).toEqual([]);
+});
+
 test("the lowest lines are grey if there are more lines than colours", () => {
   const grey = styleSeries(services(10)).filter(({ isMuted }) => isMuted);
 

@@ -126,10 +126,7 @@ export function styleSeries(series: readonly Series[]): StyledSeries[] {
 /** Give the lines that have the colour of their service colours that differ as much as possible. */
 function separateServices(lines: readonly StyledSeries[]): StyledSeries[] {
   const ofServices = lines.filter(({ service, colour }) => service !== undefined && colour === serviceColour(service));
-  const colours = serviceColours(
-    ofServices.map(({ service }) => service!),
-    SERIES_COLOURS,
-  );
+  const colours = serviceColours(ofServices.map(({ service }) => service!));
   return lines.map((line) => ({ ...line, colour: colours[ofServices.indexOf(line)] ?? line.colour }));
 }
 

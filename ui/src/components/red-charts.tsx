@@ -9,15 +9,13 @@ import type { Marker, Release, Series } from "./chart-series";
 import { ErrorNotice } from "./query-content";
 import { MEASURES, measureChart, withClientErrors } from "./red-measures";
 
-const MAX_HIGHLIGHTED = 3;
-
 interface Props {
   query: QueryResult<LatencyOverTime>;
   markers?: readonly Marker[];
   releases?: readonly Release[];
   /** The spans and groups of the query, for the menus of the charts. */
-  selection: { service?: string; q?: string; group_by: string };
-  /** The groups with a problem, worst first. If there are any, the other groups are grey. */
+  selection: { service?: string; q?: string; group_by: string; by?: "request" };
+  /** The groups with a problem. If there are any, the other groups are grey. */
   problems?: readonly string[];
   /** Returns the look of a group, for a page whose other charts have the same groups. */
   lineStyle?: (name: string) => Partial<Series>;
@@ -45,7 +43,7 @@ export function RedCharts({ query: { data, error }, ...rest }: Props) {
 
 function GroupCharts({ data, selection, problems = [], lineStyle, ...marks }: Omit<Props, "query"> & { data: LatencyOverTime }) {
   const charts = useMemo(() => {
-    const highlighted = problems.slice(0, MAX_HIGHLIGHTED).map(displayName);
+    const highlighted = problems.map(displayName);
     const isMuted = (name: string) => highlighted.length > 0 && !highlighted.includes(name);
     return Object.values(MEASURES).map((measure) => {
       const chart = measureChart(measure, data);

@@ -18,7 +18,7 @@ export function serviceColour(name: string): string {
  * Return the colours of services that are shown together. The first by name keeps its own colour in each hue. The others
  * get an unused colour in the least used hue, if possible their own. Colours repeat only when none is free.
  */
-export function serviceColours(names: readonly string[], palette: readonly string[] = HUES.flat()): string[] {
+export function serviceColours(names: readonly string[]): string[] {
   const colours = new Map<string, string>();
   const uses = new Map<string, number>();
   const usesOf = (candidate: string) => uses.get(candidate) ?? 0;
@@ -33,7 +33,7 @@ export function serviceColours(names: readonly string[], palette: readonly strin
     if (usesOfHue(serviceColour(name)) === 0) assign(name, serviceColour(name));
   }
   for (const name of sortedNames.filter((other) => !colours.has(other))) {
-    const candidates = [serviceColour(name), ...palette];
+    const candidates = [serviceColour(name), ...HUES.flat()];
     assign(name, candidates.sort((a, b) => usesOf(a) - usesOf(b) || usesOfHue(a) - usesOfHue(b))[0]!);
   }
   return names.map((name) => colours.get(name)!);

@@ -54,7 +54,7 @@ function ServiceList({ answer, queues }: { answer: Services; queues: readonly Qu
 /** The charts of the services with problems, or else of the first ones. On phones they would hide the table. */
 function Charts({ rows }: { rows: readonly MarkedService[] }) {
   const [isOpen, setOpen] = useState(!isPhone.peek());
-  // Only the first three have colours, and these marks show best in the charts.
+  // Only the first ones are drawn, and these marks show best in the charts.
   const isVisible = (row: MarkedService) => Number(hasMark(row, "failing") || hasMark(row, "slower"));
   const problems = rows.filter(hasProblem).sort((first, second) => isVisible(second) - isVisible(first));
   const names = (problems.length ? problems : rows).map((row) => row.service);
@@ -63,7 +63,7 @@ function Charts({ rows }: { rows: readonly MarkedService[] }) {
   return (
     <details class="worst-charts" open={isOpen} onToggle={(event) => setOpen(event.currentTarget.open)}>
       <summary>Charts{subject && ` of ${subject}`}</summary>
-      {isOpen && <WorstCharts services={names.slice(0, MAX_CHARTED)} hasProblems={problems.length > 0} />}
+      {isOpen && <WorstCharts services={names.slice(0, MAX_CHARTED)} />}
     </details>
   );
 }
