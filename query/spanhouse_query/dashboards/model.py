@@ -152,6 +152,9 @@ class LatencyPanel(SpanPanel):
     group_by: Line = Field(
         "", description="service, operation, kind, status or attributes, separated by commas; a|b is a, or else b."
     )
+    by: Literal["span", "request"] = Field(
+        "span", description="request: `operation` and the group `operation` mean the names of requests, such as routes."
+    )
     limit: int = Field(8, ge=1, le=100, description="Maximum number of groups.")
     display: Display = Field("chart", description="value, table and map show the result for the whole time range.")
 
@@ -287,13 +290,17 @@ class Dashboard(Model):
         return self
 
     def to_json(self, indent: int | None = None) -> str:
-        """Return the JSON for the store and for files. It lacks the unused options that 0.4.0 would refuse."""
-        unused_options = {
-            index: {"person", "min_people"}
-            for index, panel in enumerate(self.panels)
-            if isinstance(panel, AnalyzePanel) and not panel.person and panel.min_people == DEFAULT_MIN_PEOPLE
-        }
+        """Return the JSON for the store and for files. It lacks the unused options that earlier releases refuse."""
+        unused_options = {index: _list_unused_options(panel) for index, panel in enumerate(self.panels)}
         return self.model_dump_json(indent=indent, exclude={"panels": unused_options})
+
+
+def _list_unused_options(panel: BasePanel) -> set[str]:
+    if isinstance(panel, AnalyzePanel) and not panel.person and panel.min_people == DEFAULT_MIN_PEOPLE:
+        return {"person", "min_people"}
+    if isinstance(panel, LatencyPanel) and panel.by == "span":
+        return {"by"}
+    return set()
 
 
 def _check_unique(noun: str, names: Iterable[str]) -> None:

@@ -93,6 +93,15 @@ def test_unused_minimum_of_people_is_left_out_because_0_4_0_refuses_it(client, s
     assert created["dashboard"]["panels"][0]["min_people"] == 5
 
 
+def test_default_names_of_a_latency_panel_are_left_out_because_0_5_0_refuses_them(client):
+    panels = [{"type": "latency"}, {"type": "latency", "by": "request"}]
+    created = client.post(PATH, json={"name": "Shop", "panels": panels}).json()
+
+    exported = client.get(f"{PATH}/{created['id']}/export").json()
+
+    assert [panel.get("by") for panel in exported["panels"]] == [None, "request"]
+
+
 @pytest.mark.slow
 def test_export_can_be_imported(client):
     created = client.post(PATH, json={"name": "Shop", "panels": PANELS}).json()

@@ -2369,6 +2369,8 @@ export type LatencyPanel = {
     percentiles: number[];
     /** service, operation, kind, status or attributes, separated by commas; a|b is a, or else b. */
     group_by: string;
+    /** request: `operation` and the group `operation` mean the names of requests, such as routes. */
+    by: "span" | "request";
     /** Maximum number of groups. */
     limit: number;
     /** value, table and map show the result for the whole time range. */

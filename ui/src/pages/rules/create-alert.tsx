@@ -25,11 +25,11 @@ export function CreateAlert({ panel, close }: { panel: PanelDraft; close: () => 
     }
     case "latency":
     case "heatmap": {
-      const { draft, omitted } = draftOfRequests({ ...panel, type: "latency" });
+      const { draft, omitted } = draftOfRequests({ ...panel, type: "latency" }, environment.value);
       const note = omitted.length
         ? `A rule measures all requests of a service or operation. It leaves out ${omitted.join(" and ")}.`
         : "";
-      return <RuleForm initial={{ ...draft, environment: environment.value }} note={note} close={close} />;
+      return <RuleForm initial={draft} note={note} close={close} />;
     }
     case "logs": {
       const { omitted, ...rule } = countQuery(panel.q ?? "");

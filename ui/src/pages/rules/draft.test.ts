@@ -28,6 +28,17 @@ test("a chart of requests says what its rule leaves out", () => {
   ]);
 });
 
+test("a chart by request becomes a rule for each request", () => {
+  const { draft, omitted } = draftOfRequests({ service: "cart", group_by: "operation", by: "request" }, "test");
+
+  expect(omitted).toEqual([]);
+  expect(draft).toMatchObject({ name: "p95 latency of cart in test by request", measure: "promql", unit: "s" });
+  expect(draft.query).toBe(
+    "histogram_quantile(0.95, sum by (service, environment, request) " +
+      '(rate(spanhouse_service_request_seconds{service="cart", environment="test"}[5m])))',
+  );
+});
+
 test("queries of a chart get a fixed window", () => {
   const queries = ["a", "b"].map((legend) => ({ legend, expr: `rate(${legend}[$__rate_interval])` }));
   const drafts = draftsOfQueries({ type: "promql", title: "Calls", unit: "/s", queries });

@@ -93,19 +93,41 @@ export function suggestThreshold(draft: Draft, series: readonly Series[]): numbe
 }
 
 /** Return the rule for a chart of requests, and what the chart selects that a rule cannot. */
-export function draftOfRequests(panel: Partial<PanelOf<"latency">>): { draft: Draft; omitted: string[] } {
-  const { measure = "latency", service = "", operation = "", percentiles = [], q, spans, group_by } = panel;
+export function draftOfRequests(panel: Partial<PanelOf<"latency">>, environment = ""): { draft: Draft; omitted: string[] } {
+  const { measure = "latency", service = "", operation = "", percentiles = [], q, spans, group_by = "", by } = panel;
+  const groups = group_by.split(",").map((name) => name.trim());
+  const namesRequests = by === "request" && (operation !== "" || groups.includes("operation"));
+  const ruleGroups = ["", "service", ...(namesRequests ? ["operation"] : [])];
   const percentile = percentiles.includes(95) ? 95 : (percentiles.at(-1) ?? 95);
   const omitted = [
     measure === "sum" && `the sum of ${panel.sum}`,
     q?.trim() && `the filter ${q}`,
     spans === "all" && "spans that are not requests",
-    group_by && group_by !== "service" && `the groups by ${group_by}`,
+    groups.some((name) => !ruleGroups.includes(name)) && `the groups by ${group_by}`,
   ];
-  return {
-    draft: { ...NEW_RULE, measure: measure === "sum" ? "requests" : measure, service, operation, percentile },
-    omitted: omitted.flatMap((text) => text || []),
+  const draft: Draft = { ...NEW_RULE, measure: measure === "sum" ? "requests" : measure, service, environment, operation, percentile };
+  return { draft: namesRequests ? forEachRequest(draft) : draft, omitted: omitted.flatMap((text) => text || []) };
+}
+
+/** Return a rule with an alert for each request, such as a route. Only PromQL has the names of requests. */
+function forEachRequest(draft: Draft): Draft {
+  const { measure, service, environment, operation, percentile, window } = draft;
+  const names = Object.entries({ service, environment, request: operation });
+  const matchers = names.flatMap(([label, name]) => (name ? `${label}=${JSON.stringify(name)}` : []));
+  const labels = environment ? "service, environment, request" : "service, request";
+  const rate = (metric: string, ...further: string[]) =>
+    `sum by (${labels}) (rate(${metric}{${[...matchers, ...further].join(", ")}}[${window}]))`;
+  const requests = rate("spanhouse_service_requests_total");
+  const errors = `${rate("spanhouse_service_requests_total", 'status_code="STATUS_CODE_ERROR"')}\nor 0 * ${requests}`;
+  const queries = {
+    latency: `histogram_quantile(${Number((percentile / 100).toPrecision(10))}, ${rate("spanhouse_service_request_seconds")})`,
+    error_rate: `(${errors})\n/ (${requests} > 0)`,
+    errors,
+    requests,
+    promql: draft.query,
   };
+  const name = operation ? suggestName(draft) : `${suggestName(draft)} by request`;
+  return { ...NEW_RULE, name, measure: "promql", query: queries[measure], unit: unitOf(draft) };
 }
 
 /** Return a rule for each query of a chart. */

@@ -22,13 +22,14 @@ export function OperationCharts({ service, operations, marks }: Props & { operat
   const entries = (operations ?? []).filter((row) => row.requests > 0 && row.role === "request");
   const names = [...new Set(entries.map(({ operation }) => operation))];
   const worst = names.length > MAX_CHARTED ? names.slice(0, MAX_CHARTED).sort() : [];
-  const parameters = { ...range.value, service, operations: worst, group_by: "operation", by: "request" };
+  const selection = { service, group_by: "operation", by: "request" } as const;
+  const parameters = { ...range.value, ...selection, operations: worst };
   const query = useQuery<LatencyOverTime>(operations ? "/api/v1/latency" : "", parameters);
   const problems = entries.filter(({ marks }) => marks?.some((mark) => mark !== "new")).map(({ operation }) => operation);
   return (
     <>
       {worst.length > 0 && <h2>The {worst.length} worst requests</h2>}
-      <RedCharts {...{ query, problems }} selection={{ service, group_by: "operation" }} {...marks.forCharts} />
+      <RedCharts {...{ query, problems, selection }} {...marks.forCharts} />
     </>
   );
 }

@@ -25,6 +25,10 @@ export interface FieldsProps<Type> {
 
 const ONCE = { refetchOnUpdate: false };
 const PERCENTILES = ["50", "90", "95", "99", "50,95,99"];
+const NAME_OPTIONS = [
+  ["span", "Of spans"],
+  ["request", "Of requests, such as routes"],
+] as const;
 const SPAN_OPTIONS = [
   ["entry", "Requests"],
   ["all", "All spans"],
@@ -134,6 +138,9 @@ function LatencyFields({ panel, set }: FieldsProps<LatencyPanel>) {
         />
       )}
       <GroupSelect value={panel.group_by} set={set} names={groups} />
+      {(panel.by === "request" || panel.group_by.includes("operation")) && (
+        <Select label="Names" value={panel.by} set={(by) => set({ by })} options={NAME_OPTIONS} />
+      )}
       {panel.measure === "latency" && (
         <Select
           label="Percentiles"

@@ -9,7 +9,10 @@ const FAILURES = `${REQUESTS}{status_code="STATUS_CODE_ERROR"}`;
 
 const BASE = { id: "", title: "", description: "", width: 6, height: 6 };
 const SPANS = { ...BASE, service: "", operation: "", q: "", spans: "entry" } as const;
-const LATENCY = { ...SPANS, type: "latency" as const, percentiles: [95], sum: "", group_by: "service", limit: 8 };
+const LATENCY: Omit<LatencyPanel, "measure" | "display"> = {
+  ...{ ...SPANS, type: "latency", percentiles: [95], sum: "" },
+  ...{ group_by: "service", by: "span", limit: 8 },
+};
 const METRIC: Omit<MetricPanel, "display"> = {
   ...{ ...BASE, type: "metric", metric: "", metric_type: "", metric_unit: "", monotonic: "" },
   ...{ aggregation: "", group_by: "service", q: "", limit: 8 },

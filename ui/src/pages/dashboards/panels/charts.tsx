@@ -112,6 +112,7 @@ export const latencyKind: PanelKind<LatencyPanel, Lines> = {
       percentiles: panel.percentiles.join(","),
       sum: panel.measure === "sum" ? expandText(panel.sum, values, "") : undefined,
       group_by: expandText(panel.group_by, values, ""),
+      by: panel.by,
       limit: panel.limit,
       total: panel.display === "chart" ? undefined : "true",
     });
