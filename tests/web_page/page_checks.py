@@ -1,5 +1,5 @@
 from axe_playwright_python.sync_playwright import Axe
-from playwright.sync_api import Page, expect
+from playwright.sync_api import Locator, Page, expect
 
 from tests.web_page.browsing import wait_until_loaded
 
@@ -39,6 +39,15 @@ def share(page: Page) -> str:
 
 def fits(page: Page, width: int) -> bool:
     return page.evaluate("document.scrollingElement.scrollWidth") <= width
+
+
+def list_cut_texts(elements: Locator) -> list[str]:
+    """Return the texts in some elements that are wider than their box."""
+    script = """(elements) => elements
+        .flatMap((element) => [element, ...element.querySelectorAll("*")])
+        .filter((box) => box.clientWidth > 0 && box.scrollWidth > box.clientWidth)
+        .map((box) => box.textContent)"""
+    return list(elements.evaluate_all(script))
 
 
 def select(page, label, option):

@@ -16,6 +16,7 @@ from tests.support.polling import eventually
 from tests.support.spans import CONSUMER, MILLISECOND, PRODUCER, SECOND, SERVER, span
 from tests.web_page.browsing import BrowserSession, wait_until_loaded
 from tests.web_page.conftest import PROTOBUF
+from tests.web_page.page_checks import list_cut_texts
 from tests.web_page.servers import quiet_server
 
 pytestmark = pytest.mark.slow
@@ -142,6 +143,30 @@ def test_charts_show_only_services_with_problems(session: BrowserSession) -> Non
     names = charts.get_by_role("listitem").locator("bdi")
     expect(names).to_have_count(4)
     assert set(names.all_inner_texts()) == {"ads", "search", "recommendations", "worker"}
+    styles = charts.get_by_role("listitem").locator("[style]").evaluate_all("(all) => all.map((e) => e.style.cssText)")
+    assert len({colour for style in styles for colour in re.findall(r"--c\d+", style)}) == 4
+
+
+def test_reasons_are_complete_on_a_phone(session: BrowserSession) -> None:
+    page = open_page(session, "/services", 390)
+
+    expect(rows(page).filter(has_text="no spans for 35 min")).to_be_visible()
+    assert list_cut_texts(rows(page).locator(".mark, .row-figure")) == []
+    assert len(set(rows(page).locator(".marked-name").evaluate_all("(all) => all.map((e) => e.offsetHeight)"))) == 1
+
+    page.get_by_label("Search services").fill(ORDINARY[0])
+    expect(rows(page)).to_have_count(1)
+    assert list_cut_texts(rows(page)) == []
+
+
+def test_state_of_a_service_has_a_placeholder_while_it_loads(session: BrowserSession) -> None:
+    requests = []
+    session.page.route("**/services/ads/health*", lambda route: requests.append(route))
+    page = session.open(f"/services/ads?{RANGE}")
+
+    expect(page.locator(".service-health .placeholder")).to_be_visible()
+    page.unroute_all()  # this lets the request go on
+    expect(page.get_by_role("region", name="Health")).to_contain_text("Depends on")
 
 
 @pytest.mark.parametrize("width", [1440, 1024, 390])

@@ -137,9 +137,15 @@ export function spanFilter(service: string, { operation, kind, minDuration }: Sp
 }
 
 export function operationCondition(name: string): string {
-  if (!name.includes(ID_PLACEHOLDER)) return `operation = ${JSON.stringify(name)}`;
+  const pattern = operationPattern(name);
+  return pattern ? `operation =~ ${JSON.stringify(pattern)}` : `operation = ${JSON.stringify(name)}`;
+}
+
+/** Return the regular expression for the span names of an operation, if its name has a placeholder for ids. */
+export function operationPattern(name: string): string | undefined {
+  if (!name.includes(ID_PLACEHOLDER)) return undefined;
   const parts = name.split(ID_PLACEHOLDER).map((part) => part.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"));
-  return `operation =~ ${JSON.stringify(`^${parts.join(ANY_ID)}$`)}`;
+  return `^${parts.join(ANY_ID)}$`;
 }
 
 /** Join conditions with `and`. Empty ones are skipped. One that means something else after `and` comes first. */

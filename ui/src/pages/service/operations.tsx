@@ -2,20 +2,22 @@
 import { useMemo } from "preact/hooks";
 
 import { useQuery } from "../../api/query";
-import type { CallTargetsAnswer } from "../../api/schemas";
+import type { CallTargetsAnswer, ServiceHealth } from "../../api/schemas";
 import type { Operation, Operations } from "../../api/types";
 import { Card } from "../../components/card";
 import { Name } from "../../components/name";
 import { matchesSearch } from "../../components/search-field";
 import { type Column, Table } from "../../components/table";
 import { link } from "../../state/location";
-import { range } from "../../state/range";
+import { isLive, range } from "../../state/range";
 import type { Queue } from "../queues/types";
 import { MarkedName, markedLength, numberColumns } from "../services/columns";
 import { ListFilters, NoMatches, matchesMark } from "../services/list-filters";
-import { type Marked, markRows } from "../services/marks";
+import { type Marked, markRows, someErrorsMarks } from "../services/marks";
 import { type QueueMark, useQueueMarks } from "../services/queue-marks";
+import { findTargets } from "./call-targets";
 import { operationFilter } from "./operation-filter";
+import { shownState } from "./service-health";
 import { viewLink } from "./views";
 
 const MAX_WORST = 5;
@@ -26,32 +28,45 @@ const SECTIONS = [
   { role: "step", title: "Inner steps", caption: "Inner steps" },
 ] as const;
 
-type Row = Marked<Operation> & { targets: string };
+type Row = Marked<Operation> & {
+  targets: string;
+  /** Whether it is a call without targets in a sample of the spans, so that it can still have some. */
+  isOutsideSample: boolean;
+};
 
 interface Props extends Operations {
   service: string;
   queues: readonly Queue[] | undefined;
+  health: ServiceHealth | undefined;
 }
 
-function useRows({ service, operations, meta, queues }: Props): Row[] {
+function useRows({ service, operations, meta, queues, health }: Props): Row[] {
   const queueMarks = useQueueMarks(queues).get(service);
   const callCount = operations.filter(({ role }) => role === "call").length;
   // Targets are read from spans and rarely change, so they are loaded again only for a new call.
-  const calls = useQuery<CallTargetsAnswer>(
+  const answer = useQuery<CallTargetsAnswer>(
     callCount ? `/api/v1/services/${encodeURIComponent(service)}/call-targets` : "",
     range.value,
     { refetchOnUpdate: false, revision: String(callCount) },
-  ).data?.calls;
+  ).data;
+  const isFailingNow = isLive.value && health !== undefined && health.errors > 0 && shownState(health) === "failing";
   return useMemo(() => {
     const isConsumer = ({ kind, role }: Operation) => kind === "consumer" && role === "request";
     const isOnlyConsumer = operations.filter(isConsumer).length === 1;
     // Spans of consumers are named after their queue, as in "process orders".
     const consumes = (row: Operation, { queue }: QueueMark) =>
       isConsumer(row) && (isOnlyConsumer || row.operation.split(" ").includes(queue));
-    const targets = new Map(calls?.map((call) => [rowKey(call), call.targets.join(", ")]));
-    const rows = markRows(operations, meta, (row) => queueMarks?.filter((mark) => consumes(row, mark)).slice(0, 1) ?? []);
-    return rows.map((row) => ({ ...row, targets: targets.get(rowKey(row)) ?? "" }));
-  }, [operations, queueMarks, calls]);
+    const furtherMarks = (row: Operation) => [
+      ...(queueMarks?.filter((mark) => consumes(row, mark)).slice(0, 1) ?? []),
+      ...(isFailingNow ? someErrorsMarks(row) : []),
+    ];
+    const isSample = answer !== undefined && (answer.is_sample || answer.meta.truncated);
+    return markRows(operations, meta, furtherMarks).map((row) => {
+      const isCall = row.role === "call";
+      const targets = isCall ? findTargets(row, answer?.calls ?? []).join(", ") : "";
+      return { ...row, targets, isOutsideSample: isCall && isSample && !targets };
+    });
+  }, [operations, queueMarks, answer, isFailingNow]);
 }
 
 export function WorstOperations(props: Props) {
@@ -90,7 +105,22 @@ function Sections({ service, operations, rows, limit }: Props & { rows: readonly
   );
 }
 
-function rowKey({ kind, operation }: Pick<Operation, "kind" | "operation">): string {
+function Targets({ targets, isOutsideSample }: Row) {
+  if (isOutsideSample) {
+    return (
+      <i class="quiet call-targets" title="Targets are read from a sample of the spans. Select a shorter time range.">
+        → target not sampled
+      </i>
+    );
+  }
+  return targets ? (
+    <span class="quiet call-targets">
+      → <Name value={targets} />
+    </span>
+  ) : null;
+}
+
+function rowKey({ kind, operation }: Row): string {
   return `${kind} ${operation}`;
 }
 
@@ -105,11 +135,7 @@ function createColumns(service: string, operations: readonly Operation[], nameLe
           <a href={link("/traces", { q: q(row), sort: "duration" })}>
             <Name value={row.operation} />
           </a>
-          {row.targets && (
-            <span class="quiet call-targets">
-              → <Name value={row.targets} />
-            </span>
-          )}
+          <Targets {...row} />
         </MarkedName>
       ),
       sortValue: (row) => row.operation,

@@ -51,7 +51,7 @@ function Service({ service }: { service: string }) {
   const isEmpty = list.data?.operations.length === 0;
   const operations = (Content: typeof OperationList) => (
     <QueryContent query={list}>
-      {(answer) => (isEmpty ? <NoSpans service={service} newest={answer.meta.freshness} /> : <Content service={service} queues={queues.data?.queues} {...answer} />)}
+      {(answer) => (isEmpty ? <NoSpans service={service} newest={answer.meta.freshness} /> : <Content service={service} health={health.data} queues={queues.data?.queues} {...answer} />)}
     </QueryContent>
   );
   return (

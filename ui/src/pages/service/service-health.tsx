@@ -6,7 +6,8 @@ import type { Operation } from "../../api/types";
 import { Card } from "../../components/card";
 import { EmptyState } from "../../components/empty-state";
 import { Name } from "../../components/name";
-import { QueryContent } from "../../components/query-content";
+import { Placeholder } from "../../components/placeholder";
+import { Loading, QueryContent } from "../../components/query-content";
 import { ServiceLink } from "../../components/service-link";
 import { NodeAlertLink } from "../../components/severity";
 import { StateLabel } from "../../components/state";
@@ -67,7 +68,13 @@ export function ServiceState({ service, health, operations, queues }: StateProps
 /** The problems of the service now, its checks, and the dependencies that have a problem. */
 export function HealthSummary({ service, query: { data, error } }: Props) {
   if (error) return error.status === 404 ? null : <p class="notice">The health is not known: {error.detail}</p>;
-  if (!data) return <div class="service-health card loading" />;
+  if (!data) {
+    return (
+      <div class="service-health card">
+        <Loading placeholder={<Placeholder width={320} />}>Loading the state…</Loading>
+      </div>
+    );
+  }
   const { reasons, checks, dependencies } = data;
   const problems = dependencies.filter((other) => !isCalm(shownState(other)));
   const others = [

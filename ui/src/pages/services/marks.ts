@@ -1,10 +1,10 @@
 /** What stands out about a service or operation: the marks of the API, firing alerts, and queues that are behind. */
 import type { Severity } from "../../api/alert-summary";
 import type { ComparedRequests, Meta } from "../../api/types";
-import { formatDuration, formatFactor, formatPercent, formatTime, formatTimeOrDate, isHugeFactor } from "../../format";
+import { formatCount, formatDuration, formatFactor, formatPercent, formatTime, formatTimeOrDate, isHugeFactor } from "../../format";
 
 /** The worst first. */
-export const MARK_KINDS = ["alerting", "failing", "silent", "delayed", "slower", "new", "usual errors"] as const;
+export const MARK_KINDS = ["alerting", "failing", "silent", "delayed", "slower", "some errors", "new", "usual errors"] as const;
 /** After this time, silence is probably intended. */
 const LONG_SILENCE_NS = 7200e9;
 
@@ -35,6 +35,17 @@ export function markRows<Row extends ComparedRequests>(
       return { ...row, marks: marks.sort((first, second) => rank(first) - rank(second)) };
     })
     .sort((first, second) => rank(first.marks[0]) - rank(second.marks[0]));
+}
+
+/**
+ * Return the mark for an operation of a service that is failing now, if it has errors but is not failing itself. The service
+ * is judged by five minutes of all its requests, and each operation by the time range.
+ */
+export function someErrorsMarks({ requests, errors, failure }: ComparedRequests): Mark[] {
+  if (!errors || failure) return [];
+  const text = `${formatCount(errors)} of ${formatCount(requests)} failed in this range`;
+  const title = "The service is failing in the last 5 minutes. In the time range, this operation has too few errors to be failing.";
+  return [{ kind: "some errors", text, title, severity: "info" }];
 }
 
 export const hasMark = (row: { marks: readonly Mark[] }, kind: string) => row.marks.some((mark) => mark.kind === kind);
