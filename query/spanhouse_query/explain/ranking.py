@@ -8,8 +8,10 @@ from dataclasses import dataclass, field
 
 import numpy as np
 from spanhouse_runtime.units import humanize_duration
+from spanhouse_storage.columns import Flags
 
 from spanhouse_query.explain.answer import Evidence, ExplainedCause, Verdict
+from spanhouse_query.explain.failures import FAILURE_TYPES
 from spanhouse_query.explain.finding import Finding, shown
 from spanhouse_query.explain.forest import Forest
 
@@ -52,21 +54,37 @@ def judge(suspects: Sequence[Suspect], *, may_be_harmed: bool = False) -> Verdic
     return "likely" if has_lead and any(finding.is_strong for finding in suspects[0].findings) else "unclear"
 
 
-def has_two_faults(forest: Forest, suspects: Sequence[Suspect]) -> bool:
-    """Return whether the first two suspects have strong findings, unless a clear first one explains the other."""
-    if len(suspects) < 2 or suspects[0].score > _MAX_LEAD_OF_TWO * suspects[1].score:
-        return False
-    first, second = (
-        [finding for finding in suspect.findings if finding.is_strong and finding.node == suspect.node]
-        for suspect in suspects[:2]
-    )
-    if not first or not second:
-        return False
-    is_first, is_second = np.zeros((2, len(forest.spans)), bool)
-    for flags, findings in ((is_first, first), (is_second, second)):
-        flags[np.concatenate([finding.affected for finding in findings])] = True
+def find_second_fault(forest: Forest, suspects: Sequence[Suspect]) -> str | None:
+    """Return the best other node with strong findings, unless a clear first suspect explains them.
+
+    A long delay can outscore any failures, so these count however far behind they are.
+    """
+    first, *others = suspects
+    if not (own_findings := _select_strong(first)):
+        return None
+    is_first = _flag_affected(forest, own_findings)
     is_related = is_first | forest.is_above(is_first) | forest.is_below(is_first)
-    return judge(suspects) == "unclear" or 2 * (is_second & is_related).sum() <= is_second.sum()
+    for suspect in others:
+        findings = _select_strong(suspect)
+        if first.score > _MAX_LEAD_OF_TWO * suspect.score:
+            findings = [finding for finding in findings if finding.evidence.type in FAILURE_TYPES]
+        if not findings:
+            continue
+        is_second = _flag_affected(forest, findings)
+        is_rival = first.score < _LIKELY_LEAD * suspect.score
+        if is_rival or 2 * (is_second & is_related).sum() <= is_second.sum():
+            return suspect.node
+    return None
+
+
+def _select_strong(suspect: Suspect) -> list[Finding]:
+    return [finding for finding in suspect.findings if finding.is_strong and finding.node == suspect.node]
+
+
+def _flag_affected(forest: Forest, findings: Sequence[Finding]) -> Flags:
+    flags = np.zeros(len(forest.spans), bool)
+    flags[np.concatenate([finding.affected for finding in findings])] = True
+    return flags
 
 
 def describe_causes(suspects: Sequence[Suspect], limit: int) -> list[ExplainedCause]:

@@ -17,7 +17,7 @@ from spanhouse_query.explain.harm import Harm, describe_effect, select_related
 from spanhouse_query.explain.improvements import describe_recovery
 from spanhouse_query.explain.omissions import Step, classify_omissions, describe_omissions
 from spanhouse_query.explain.question import Question
-from spanhouse_query.explain.ranking import Suspect, has_two_faults
+from spanhouse_query.explain.ranking import Suspect, find_second_fault
 from spanhouse_query.explain.trace_comparison import Changes
 
 _NO_CHANGE = "No service has made requests slower or less reliable."
@@ -136,8 +136,9 @@ def _describe_place(explanation: Explanation, changes: Changes, suspects: Sequen
     is_general_slowdown = changes.common_factor > 1 and first.evidence[0].type not in FAILURE_TYPES
     if is_general_slowdown and not is_likely:
         return ["Most services have become slower.", f"The greatest change: {first.text}"]
-    if others and has_two_faults(changes.forest, suspects):
-        return [f"One change: {first.text}", f"Another change: {others[0].text}"]
+    second_node = find_second_fault(changes.forest, suspects)
+    if second := next((cause for cause in others if cause.service == second_node), None):
+        return [f"One change: {first.text}", f"Another change: {second.text}"]
     if is_likely:
         return [first.text]
     if (finding := suspects[0].findings[0]).has_both_ends and finding.other:

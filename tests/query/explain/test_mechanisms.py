@@ -295,3 +295,20 @@ def test_two_faults_are_both_in_the_summary(compare):
 
     assert "auth fails in 34 % of its traces" in answer["summary"]
     assert "GET /items in stock takes on average" in answer["summary"]
+
+
+def test_long_delay_does_not_hide_unrelated_failures(compare):
+    def write(trace):
+        if trace.number % 2:
+            work = trace.time(10, 60_000)
+            trace.call(trace.root(work + 2, "GET /ads"), "ads", 1, 1 + work)
+        else:
+            has_failed = trace.is_window and trace.number % 4 == 0
+            trace.call(trace.root(12, error=has_failed), "stock", 1, 10, error=has_failed)
+
+    answer = compare(write)
+
+    first, second = answer["causes"][:2]
+    assert (first["service"], second["service"]) == ("ads", "stock")
+    assert first["score"] > 4 * second["score"]
+    assert f"One change: {first['text']} Another change: {second['text']}" in answer["summary"]
