@@ -133,14 +133,19 @@ class CallGraph:
             own_alerts = [alert for alert in alerts if symptom_of(alert) == symptom]
             for call in self._infer_calls(own_alerts):
                 symptoms[call].add(symptom)
-            # A stray error must not join two incidents, so scattered calls count only below a node that suffers.
-            harm = self.harm.get(symptom, Harm())
-            calls = Reachability([*harm.scattered, *(call for call, own in symptoms.items() if symptom in own)])
-            suffering = calls.called_by([*harm.affected, *(n for alert in own_alerts for n in nodes_of(alert.labels))])
-            for call in harm.scattered:
-                if call[0] in suffering:
-                    symptoms[call].add(symptom)
+            alerting_nodes = (node for alert in own_alerts for node in nodes_of(alert.labels))
+            for call in replace(self, symptoms=symptoms).find_harmed_calls(symptom, alerting_nodes):
+                symptoms[call].add(symptom)
         return replace(self, symptoms=dict(symptoms))
+
+    def find_harmed_calls(self, symptom: Symptom, alerting_nodes: Iterable[str] = ()) -> set[Call]:
+        """Return the edges with a symptom, and the scattered ones below a node that suffers from it.
+
+        Elsewhere, a scattered edge may have only a stray error or delay, which must not join two incidents.
+        """
+        harm, calls = self.harm.get(symptom, Harm()), self.calls_with(symptom)
+        suffering = Reachability([*harm.scattered, *calls]).called_by([*harm.affected, *alerting_nodes])
+        return {*calls, *(call for call in harm.scattered if call[0] in suffering)}
 
     def _infer_calls(self, alerts: Iterable[Alert]) -> list[Call]:
         """Return the edges between the nodes that have begun to alert since the graph was read."""

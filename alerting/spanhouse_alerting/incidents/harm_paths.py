@@ -15,11 +15,12 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Mapping, Set
+from functools import cached_property
 from typing import TypeAlias
 
 from spanhouse_runtime.units import SECOND_NS
 
-from spanhouse_alerting.incidents.call_graph import CallGraph, Harm, Symptom
+from spanhouse_alerting.incidents.call_graph import Call, CallGraph, Harm, Symptom
 
 _Place: TypeAlias = tuple[Symptom, str]
 
@@ -33,13 +34,22 @@ _MIN_BLOCKING_SHARE = 0.2  # a busy process makes all its calls look a little sl
 class HarmPaths:
     """follows_effects: whether to pass on effects in another form, except those of the nodes in `independent`.
 
+    slow_nodes: those with an alert about latency, which the graph may have too few requests to confirm.
     proven: the nodes seen so far whose harm is more than chance, and begins there to a considerable part.
     """
 
-    def __init__(self, graph: CallGraph, *, follows_effects: bool = False, independent: Set[str] = frozenset()) -> None:
+    def __init__(
+        self,
+        graph: CallGraph,
+        *,
+        follows_effects: bool = False,
+        independent: Set[str] = frozenset(),
+        slow_nodes: Set[str] = frozenset(),
+    ) -> None:
         self._graph = graph
         self._follows_effects = follows_effects
         self._independent = independent
+        self._slow_nodes = slow_nodes
         self._calls: defaultdict[_Place, dict[str, float]] = defaultdict(dict)
         self._waits: defaultdict[str, float] = defaultdict(float)
         for symptom, harm in graph.harm.items():
@@ -96,10 +106,16 @@ class HarmPaths:
             return slower
         return {place: part for place, part in failing.items() if "quieter" in graph.symptoms[node, place[1]]}
 
+    @cached_property
+    def _changed_calls(self) -> Mapping[Symptom, Set[Call]]:
+        """The edges that can have effects. Rare slow calls count too, because their time must match the effect."""
+        slower = self._graph.find_harmed_calls("slower", self._slow_nodes)
+        return {"failing": set(self._graph.calls_with("failing")), "slower": slower}
+
     def _select_changed(self, symptom: Symptom, client: str) -> dict[_Place, float]:
-        """Return the harm of those calls of a client that have changed by more than chance."""
-        calls, symptoms = self._calls[symptom, client].items(), self._graph.symptoms
-        return {(symptom, server): part for server, part in calls if symptom in symptoms.get((client, server), ())}
+        """Return the harm of those calls of a client that have changed."""
+        calls, changed = self._calls[symptom, client].items(), self._changed_calls[symptom]
+        return {(symptom, server): part for server, part in calls if (client, server) in changed}
 
     def _select_open(self, parts: Mapping[_Place, float]) -> dict[_Place, float]:
         """Leave out the calls that close a cycle. Their harm stays at the last node."""

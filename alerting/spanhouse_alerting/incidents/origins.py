@@ -10,12 +10,12 @@ The alerts of `proxy` and `frontend` have the origins `catalog` and `payment`, o
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Set
+from collections.abc import Collection, Iterable, Mapping, Set
 from typing import NamedTuple
 
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.incidents.call_graph import CallGraph, call_of, symptom_of
-from spanhouse_alerting.incidents.grouping import environments_of
+from spanhouse_alerting.incidents.grouping import environments_of, nodes_of_alerts
 from spanhouse_alerting.incidents.harm_paths import HarmPaths
 from spanhouse_alerting.incidents.incident import nodes_of
 
@@ -41,10 +41,12 @@ class Origins:
     def __init__(self, graph: CallGraph, alerts: Collection[Alert], independent: Set[str]) -> None:
         self._graph = graph
         self._independent = independent
+        slow_alerts = (alert for alert in alerts if alert.state == "firing" and symptom_of(alert) == "slower")
+        self._slow_nodes = set(nodes_of_alerts(slow_alerts))
         self._paths: dict[int, HarmPaths] = {}
-        self._candidates: dict[int, list[Origin]] = {}
         for alert in sorted(alerts, key=lambda alert: nodes_of(alert.labels)):  # the order decides where cycles end
-            self._candidates[id(alert)] = self._trace(alert)
+            self._prove_main_origin(alert)
+        self._candidates = {id(alert): self._trace(alert) for alert in alerts}
         # An alert about a call knows of harm that the graph does not show, so the graph cannot speak for its client.
         unexplained = (alert for alert in alerts if alert.state == "firing" and not self._candidates[id(alert)])
         self._doubtful = {call[0] for alert in unexplained if symptom_of(alert) and (call := call_of(alert))}
@@ -62,19 +64,33 @@ class Origins:
         share = sum(origin.share for origin in self._candidates[id(alert)] if not origin.nodes.isdisjoint(nodes))
         return share >= _MIN_SHARE_TO_STAY
 
-    def _trace(self, alert: Alert) -> list[Origin]:
-        """Return the proven origins of an alert, the largest first, unless they leave most of its harm unexplained."""
+    def _follow(self, alert: Alert) -> tuple[CallGraph, HarmPaths, Mapping[str, float]]:
+        """Return the graph of an alert, its paths, and the share of the alert's harm that begins at each node."""
         symptom, nodes = symptom_of(alert), nodes_of(alert.labels)
-        if not (symptom and nodes):
-            return []
         graph = self._graph.of(environments_of([alert]))
         if id(graph) not in self._paths:
-            self._paths[id(graph)] = HarmPaths(graph, follows_effects=True, independent=self._independent)
+            self._paths[id(graph)] = HarmPaths(
+                graph, follows_effects=True, independent=self._independent, slow_nodes=self._slow_nodes
+            )
         paths = self._paths[id(graph)]
+        return graph, paths, paths.shares(symptom, nodes[-1]) if symptom and nodes else {}
+
+    def _prove_main_origin(self, alert: Alert) -> None:
+        """Accept the node below an alert that has most of its harm as an origin, also for other alerts.
+
+        The alert itself shows that its harm is no chance. That it has no deeper origin needs more evidence.
+        """
+        _, paths, shares = self._follow(alert)
+        main_nodes = {node for node, share in shares.items() if share >= _MIN_UNPROVEN_SHARE}
+        paths.proven |= main_nodes.difference(nodes_of(alert.labels)[-1:])
+
+    def _trace(self, alert: Alert) -> list[Origin]:
+        """Return the proven origins of an alert, the largest first, unless they leave most of its harm unexplained."""
+        graph, paths, node_shares = self._follow(alert)
+        nodes = nodes_of(alert.labels)
         shares: defaultdict[frozenset[str], float] = defaultdict(float)
-        for node, share in paths.shares(symptom, nodes[-1]).items():
-            # The alert itself shows that its harm is no chance. That it has no deeper origin needs more evidence.
-            if node in paths.proven or (share >= _MIN_UNPROVEN_SHARE and node != nodes[-1]):
+        for node, share in node_shares.items():
+            if node in paths.proven:
                 shares[graph.common_reasons.get(node, frozenset([node]))] += share
         if sum(shares.values()) < _MIN_SHARE:
             return []

@@ -14,6 +14,7 @@ from spanhouse_alerting.state import TenantState
 
 from tests.alerting.incidents.system import HOUR, MINUTE, NOW, SECOND, System, Traffic, firing, resolved
 from tests.support.effort import IS_RELEASE
+from tests.support.spans import CLIENT, MILLISECOND, SERVER, span
 
 SHOP = {"proxy": ["frontend"], "frontend": ["catalog", "payment"], "payment": ["bank"]}
 TYPES = {"failures": "errors", "delays": "high-latency"}
@@ -315,6 +316,42 @@ def test_requests_that_time_out_belong_to_the_slow_service_below():
 
     assert result == {"bank": ["frontend", "payment"]}
     assert (rounds.incident("bank").cause.node, rounds.incident("bank").cause.basis) == ("bank", "latency")
+
+
+def send_requests(system, start, *, has_faults):
+    """Send 40 requests for products and nine for ads. Faults: catalog fails, and the proxy gives up on slow ads."""
+    spans = []
+    for number in range(49):
+        callee = "ads" if number >= 40 else "catalog"
+        is_slow, has_failed = has_faults and callee == "ads", has_faults and number < 12
+        waited, worked = (15 * SECOND, 25 * SECOND) if is_slow else (10, 10)
+        at = (start + number * 10) * MILLISECOND
+        upper = {"start": at, "duration": waited * MILLISECOND, "error": is_slow or has_failed}
+        lower = {"start": at, "duration": worked * MILLISECOND, "error": has_failed}
+        root = span(kind=SERVER, **upper)
+        forwarded = span(kind=CLIENT, parent=root, **upper)
+        served = span(kind=SERVER, parent=forwarded, **upper)
+        call = span(kind=CLIENT, parent=served, **lower)
+        spans += [("proxy", root), ("proxy", forwarded), ("frontend", served), ("frontend", call)]
+        spans.append((callee, span(kind=SERVER, parent=call, **lower)))
+    system.send(spans, start)
+
+
+@pytest.mark.slow
+def test_timeouts_above_rare_slow_calls_are_no_fault_of_the_caller(system):
+    send_requests(system, NOW - 40 * MINUTE, has_faults=False)
+    send_requests(system, NOW - 50 * SECOND, has_faults=True)
+    slow_ads = firing("OperationSlow", "ads", type="high-latency")
+    slow_proxy = firing("OperationSlow", "proxy", type="high-latency")
+    system.run_round(failing("proxy"), failing("frontend"), failing("catalog"), slow_proxy, slow_ads)
+
+    for minute in (0, 1):
+        system.read_graph(NOW + minute * MINUTE)
+
+        assert sorted((own.origins, own.cause.node) for own in system.incidents) == [
+            (("ads",), "ads"),
+            (("catalog",), "catalog"),
+        ]
 
 
 def create_faults(generator):
