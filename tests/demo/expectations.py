@@ -2,7 +2,6 @@
 
 from collections import Counter
 from collections.abc import Iterable
-from itertools import islice
 
 from spanhouse_demo.plan import visits
 from spanhouse_demo.topology import CHECKOUT_PAYMENT, JOURNEYS, SHOPPER_STOREFRONT, STOREFRONT_CHECKOUT, Edge
@@ -11,8 +10,8 @@ EDGES = frozenset(edge for journey in JOURNEYS.values() for edge in journey.call
 
 
 def kinds_of(seed: int, journeys: int) -> list[str]:
-    """Return the kinds of the first visits, such as "order"."""
-    return [visit.kind for visit in islice(visits(seed), journeys)]
+    """Return the kinds of the visits of a run, such as "order"."""
+    return [visit.kind for visit in visits(seed, journeys)]
 
 
 def expected_failures(kinds: Iterable[str]) -> Counter[Edge]:

@@ -1,4 +1,6 @@
-from spanhouse_demo.topology import JOURNEYS, SERVICES, Edge, expected_calls
+import pytest
+from spanhouse_demo.topology import CHECKOUT_PAYMENT, JOURNEYS, SERVICES, SHOPPER_STOREFRONT, Edge, expected_calls
+from spanhouse_query.thresholds import is_failing
 
 from tests.demo.expectations import EDGES, expected_failures, kinds_of
 
@@ -11,12 +13,32 @@ def test_other_seed_creates_other_journeys():
     assert kinds_of(3, 200) != kinds_of(4, 200)
 
 
-def test_first_journeys_do_not_depend_on_their_number():
-    assert kinds_of(3, 200)[:50] == kinds_of(3, 50)
+def test_first_journeys_of_long_runs_do_not_depend_on_their_number():
+    assert kinds_of(3, 1000)[:300] == kinds_of(3, 300)
 
 
-def test_run_begins_with_each_kind_once():
-    assert sorted(JOURNEYS) == sorted(kinds_of(3, len(JOURNEYS)))
+@pytest.mark.parametrize("journeys", [len(JOURNEYS), 20, 240])
+def test_short_run_has_each_kind(journeys):
+    kinds = kinds_of(3, journeys)
+
+    assert len(kinds) == journeys
+    assert set(kinds) == set(JOURNEYS)
+
+
+@pytest.mark.parametrize(
+    ("edge", "kinds_with_error"),
+    [
+        (SHOPPER_STOREFRONT, {"dead_link", "declined_card", "bank_outage"}),
+        (CHECKOUT_PAYMENT, {"declined_card", "bank_outage"}),
+    ],
+)
+def test_first_errors_are_too_few_to_count_as_failing(edge, kinds_with_error):
+    for seed in range(1, 51):
+        calls = errors = 0
+        for kind in kinds_of(seed, 240):
+            calls += JOURNEYS[kind].calls[edge]
+            errors += kind in kinds_with_error
+            assert not is_failing(calls, calls, errors), f"{errors} of {calls} calls with the seed {seed}"
 
 
 def test_edges_connect_services_queues_and_peers():

@@ -32,6 +32,9 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningServer]:
     directory = tmp_path_factory.mktemp("shop")
     with running_server("up", directory / "data", LONG_SEGMENT_AGE, *NO_SELF_TELEMETRY) as server:
         endpoint = Endpoint(*(f"http://{server.addresses[name]}" for name in ("otlp_grpc", "otlp_http")))
+        # A run without end has its first failed payment only after 130 journeys.
+        with shop(tmp_path_factory.mktemp("short"), endpoint, "--journeys=7") as process:
+            assert process.await_exit() == 0, process.output
         with shop(directory, endpoint, "--seed=11", "--rate=2"):
             eventually(lambda: b'"groups":[{' in server.get("/api/v1/errors")[1].replace(b" ", b""))
             eventually(lambda: METRIC.encode() in server.get("/api/v1/metrics")[1])

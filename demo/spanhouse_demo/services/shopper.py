@@ -5,7 +5,6 @@ import threading
 import time
 from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
-from itertools import islice
 from typing import Any
 
 import requests
@@ -115,7 +114,7 @@ def main() -> None:
     this_run().announce("shopper")
     next_start = time.monotonic()
     with ThreadPoolExecutor(MAX_VISITORS) as visitors:
-        for visit in islice(visits(int(os.environ[SEED_VARIABLE])), journeys):
+        for visit in visits(int(os.environ[SEED_VARIABLE]), journeys):
             free_visitors.acquire()
             if stop_flag.wait(max(0, next_start - time.monotonic())):
                 break
