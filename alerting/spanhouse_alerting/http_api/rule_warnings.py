@@ -84,9 +84,11 @@ def _list_named_selectors(expr: str) -> tuple[Selector, ...]:
 async def _find_missed_spans(context: RequestContext, expr: str) -> tuple[str, ...]:
     """Return the warnings that the selectors of a rule get for the last hour."""
     end, source = context.reader.now // MILLISECOND_NS, metrics_of(context, listing=True)
+    start = end - HOUR_MS
     with collect_annotations() as annotations:
         for selector in _list_named_selectors(expr):
-            await source.select(selector, end - HOUR_MS, end)
+            if not await source.selects_received_connector(selector, start):
+                await source.select(selector, start, end)
     return tuple(warning.removeprefix("PromQL warning: ") for warning in annotations.warnings)
 
 

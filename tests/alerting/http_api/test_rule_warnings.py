@@ -1,13 +1,15 @@
 import time
+from unittest.mock import AsyncMock
 
 import anyio
 import pytest
 from spanhouse_alerting.http_api import rule_warnings
+from spanhouse_query.metrics.clickhouse import StoredMetrics
 
 from tests.alerting.http_api.api import MINUTE
 from tests.alerting.http_api.test_rules import RULES, put
 from tests.support.logs import logs_request, record, store_logs
-from tests.support.metrics import gauge, metrics_request, number
+from tests.support.metrics import counter, gauge, metrics_request, number
 from tests.support.native import require_native
 from tests.support.spans import MILLISECOND, span
 
@@ -65,3 +67,24 @@ def test_rule_that_looks_further_back_than_the_retention_has_a_warning(api, monk
     assert "an estimate from rollups by hour" in warnings["Estimate"]
     assert "have expired (retention_minutes)" in warnings["Counts"]
     assert "further back than log records are stored" in warnings["Records"]
+
+
+def test_received_series_of_the_connector_need_no_warning_and_are_not_listed(api, monkeypatch):
+    calls = counter("traces.span.metrics.calls", number(1, {"http.route": "/"}, at=time.time_ns()), unit="")
+    export = metrics_request({"collector": [calls]})
+    api.alerting.queries(api.tenant).store.insert_metrics(api.tenant, export.SerializeToString())
+    expressions = {
+        "Received": 'traces_span_metrics_calls_total{http_route="/"} > 1',
+        "Computed": 'traces_span_metrics_duration_milliseconds_count{http_route="/"} > 1',
+    }
+    select = AsyncMock(wraps=StoredMetrics.select)
+    monkeypatch.setattr(StoredMetrics, "select", lambda *arguments: select(*arguments))
+    queries = api.alerting.queries(api.tenant)
+    monkeypatch.setattr(rule_warnings, "_MAX_SECONDS", 600)
+
+    with queries.context(api.now) as context:
+        warnings = anyio.run(rule_warnings.find_rule_warnings, context, expressions.values(), [])
+
+    assert warnings[expressions["Received"]] == ()
+    assert 'no label "http_route"' in warnings[expressions["Computed"]][0]
+    assert "traces_span_metrics_calls_total" not in {call.args[1].metric_name for call in select.call_args_list}

@@ -47,8 +47,12 @@ class AllMetrics:
             *(entry for entry in await self._from_spans.catalogue() if entry.prometheus not in names),
         ]
 
+    async def selects_received_connector(self, selector: Selector, start: int) -> bool:
+        """Return whether a selector gets the metrics of a real connector instead of the computed ones."""
+        return await self._selects_connector(selector) and await self._received_metrics.has_metric(selector, start)
+
     async def select(self, selector: Selector, start: int, end: int) -> Selection:
-        if await self._selects_connector(selector) and await self._received_metrics.has_metric(selector, start):
+        if await self.selects_received_connector(selector, start):
             return await self._received_metrics.select(selector, start, end)
         from_spans = await self._from_spans.select(selector, start, end)
         if selector.metric_name in RESERVED_NAMES:
