@@ -2,9 +2,8 @@ import { useMemo } from "preact/hooks";
 
 import { type GaugeParameters, gaugeUnit, parseGauge } from "../../analyze/gauge";
 import { rowLink } from "../../analyze/groups";
-import { useLoad, useQuery } from "../../api/query";
+import { useQuery } from "../../api/query";
 import { useReleases } from "../../api/releases";
-import type { RulesAnswer } from "../../api/schemas";
 import type { LatencyOverTime } from "../../api/types";
 import { Chart, ChartPlaceholder } from "../../components/chart";
 import { promqlPanel } from "../../components/chart-menu";
@@ -15,8 +14,7 @@ import { formatExactPercent, formatFactor, metricFormat } from "../../format";
 import { link, parameter, setParameters } from "../../state/location";
 import { range, selectTimeRange } from "../../state/range";
 import type { Alert, Incident, Rule } from "../alerts/types";
-import { queryRange } from "../dashboards/panels/promql";
-import { inLanguage, useRulePreview } from "../rules/preview";
+import { isSeriesOf, useAlertRules, useRuleValues } from "../rules/alert-rules";
 import { incidentNodes } from "./period";
 
 const HEIGHT = 220;
@@ -44,7 +42,7 @@ export function IncidentChart({ incident, alerts }: Props) {
   const parameters = { ...range.value, services: services.toSorted(), group_by: "service", spans: "entry" };
   const { data, error } = useQuery<LatencyOverTime>(services.length ? "/api/v1/latency" : "", parameters);
   const { releases } = useReleases(services);
-  const rules = useRules(alerts);
+  const rules = useAlertRules(alerts);
   const markers = useMemo<Marker[]>(
     () => [{ name: "Incident", severity, from: Number(started) / 1e9, to: ended ? Number(ended) / 1e9 : Number.MAX_SAFE_INTEGER }],
     [severity, started, ended],
@@ -97,18 +95,6 @@ function markOrigins(chart: ChartProps, origins: readonly string[]): ChartProps 
   return { ...chart, series };
 }
 
-/** Return the rules of some alerts in their order, or undefined while they load. */
-function useRules(alerts: readonly Alert[]): Rule[] | undefined {
-  const path = alerts.some(({ group }) => group) ? "/api/v1/alerts/rules" : "";
-  const { data, error } = useQuery<RulesAnswer>(path, {}, { refetchOnUpdate: false });
-  if (path && !data && !error) return undefined;
-  return alerts.flatMap(({ group, name, labels }) => {
-    const named = data?.groups.find(({ key }) => key === group)?.rules.filter((rule) => rule.name === name) ?? [];
-    // Rules of a group can share a name, and differ in their severity.
-    return named.find((rule) => rule.labels["severity"] === labels["severity"]) ?? named.slice(0, 1);
-  });
-}
-
 interface RuleProps extends Pick<ChartProps, "markers" | "releases" | "actions" | "height" | "onSelect"> {
   rule: Rule;
   alerts: readonly Alert[];
@@ -116,20 +102,12 @@ interface RuleProps extends Pick<ChartProps, "markers" | "releases" | "actions" 
 
 /** The series behind the alerts of a rule, with its threshold. */
 function RuleChart({ rule, alerts, actions, ...props }: RuleProps) {
-  const { id, name, title, query, threshold } = rule;
+  const { name, title, query, threshold } = rule;
   const analysis = parseGauge(query);
   const unit = rule.unit || (analysis ? gaugeUnit(analysis.measure) : "");
-  const preview = useRulePreview({ id });
-  const language = preview.result?.language ?? "promql";
-  const { data, error } = useLoad(
-    preview.isLoading ? "" : JSON.stringify([query, language, range.value]),
-    (fetch) => queryRange([{ expr: query, legend: "" }], new Map(), inLanguage(language, fetch)),
-    { minPauseMs: 30_000 },
-  );
+  const { data, error, language } = useRuleValues(rule, { minPauseMs: 30_000 });
   const series = useMemo(() => {
-    const hasAlert = ({ labels: { __name__, ...labels } }: { labels: Record<string, string> }) =>
-      alerts.some((alert) => alert.name === name && Object.entries(labels).every(([key, value]) => alert.labels[key] === value));
-    const own = data?.series.filter(hasAlert) ?? [];
+    const own = data?.series.filter((line) => alerts.some((alert) => alert.name === name && isSeriesOf(alert, line))) ?? [];
     return (own.length ? own : (data?.series ?? [])).slice(0, MAX_SERIES);
   }, [data, alerts]);
   const format = unit === "ratio" ? formatExactPercent : unit === "times" ? formatFactor : metricFormat(unit).format;
