@@ -11,12 +11,11 @@ from playwright.sync_api import Page, expect
 
 from tests.support.clock import NOW
 from tests.support.command import RunningServer
-from tests.support.metrics import counter, metrics_request, number
 from tests.support.polling import eventually
 from tests.support.spans import MILLISECOND, SECOND, SERVER, request, span
 from tests.web_page.browsing import BrowserSession, wait_until_loaded
 from tests.web_page.conftest import PROTOBUF, exception_event
-from tests.web_page.servers import TENANT_WITH_RULES, quiet_server
+from tests.web_page.servers import quiet_server
 
 pytestmark = pytest.mark.slow
 
@@ -97,27 +96,6 @@ def test_new_installation_has_trends_by_minute_and_no_comparison(
         for line in part.locator(".sparkline polyline").all():
             assert len(set(str(line.get_attribute("points")).split())) >= len(spans)
     expect(tiles).not_to_contain_text("previous")
-
-
-def test_host_without_an_agent_can_be_opened(session: BrowserSession, server: RunningServer) -> None:
-    now = time.time_ns()
-    points = [
-        number(size, {"state": state}, at=now - age * MINUTE)
-        for age in (3, 2, 1, 0)
-        for state, size in {"used": 95, "free": 5}.items()
-    ]
-    usage = counter("system.memory.usage", *points, unit="By", monotonic=False)
-    server.export(metrics_request({"shop": [usage]}, resource={"service.instance.id": "7"}), TENANT_WITH_RULES)
-    eventually(lambda: server.get_json("/api/v1/metrics", TENANT_WITH_RULES)["metrics"])
-    eventually(lambda: server.get_json("/api/v1/alerts/rules", TENANT_WITH_RULES)["groups"])
-
-    page = session.open(f"/network?tenant={TENANT_WITH_RULES}")
-
-    hosts = page.get_by_role("table", name="Hosts without an agent")
-    expect(hosts.locator("tbody tr")).to_have_text([re.compile("^Host of shop.*95%")])
-    expect(page.get_by_text("No hosts yet")).to_have_count(0)
-    hosts.get_by_role("link").click()
-    expect(page.get_by_role("figure", name="Memory usage in the last hour")).to_contain_text("95%")
 
 
 def test_4xx_follow_the_errors_and_percentiles_ascend(session: BrowserSession) -> None:

@@ -1,7 +1,8 @@
 import { expect, test, vi } from "vitest";
 
 import type { Alert } from "../alerts/types";
-import { HOST_RULES, hostId, hostLink, hostName } from "./host-labels";
+import { expandQuery } from "../dashboards/variables";
+import { HOST_RULES, hostId, hostLink, hostName, hostVariables, restrictToHost } from "./host-labels";
 
 vi.mock("../../state/location", () => ({
   link: (path: string, parameters: Record<string, string>) => `${path}?${new URLSearchParams(parameters)}`,
@@ -24,4 +25,13 @@ test("alerts about hosts lead to their agent or to their usage", () => {
   expect(hostLink(alert("HostCpuHigh", { job: "spanhouse-agent", instance: "7" }))).toBe("/network?node=7");
   expect(hostLink(alert("HostCpuHigh", { job: "shop", instance: "7" }))).toBe("/network?host=shop%2F7");
   expect(hostLink(alert("ScrapeTargetDown", { job: "shop", instance: "7" }))).toBeUndefined();
+});
+
+test("only the selectors of a query are restricted to a host", () => {
+  const host = 'job=~"shop", instance=~"(?:web-1|)"';
+  const query = 'sum by (system_device) (system_a{system_mode="node_b"}) / on (node_c) rate(node_d[3m])';
+
+  expect(expandQuery(restrictToHost(query), hostVariables("shop/web-1"))).toBe(
+    `sum by (system_device) (system_a{${host}, system_mode="node_b"}) / on (node_c) rate(node_d{${host}}[3m])`,
+  );
 });

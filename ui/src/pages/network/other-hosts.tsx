@@ -9,7 +9,7 @@ import { type Column, Table } from "../../components/table";
 import { formatExactPercent } from "../../format";
 import { linkHere, parameter } from "../../state/location";
 import { queryRange } from "../dashboards/panels/promql";
-import { HOST_RULES, hasAgent, hostId, hostName } from "./host-labels";
+import { HOST_RULES, hasAgent, hostId, hostName, hostVariables, restrictToHost } from "./host-labels";
 import { RESOURCES } from "./types";
 import { Usage } from "./usage";
 
@@ -25,18 +25,19 @@ interface Host {
   usage: (number | null)[][];
 }
 
-/** Load the usage of these hosts in the last seconds. Of several file systems, the fullest counts. */
-async function loadHosts(fetch: Fetch, seconds: number): Promise<{ times: number[]; hosts: Host[] }> {
+/** Load the usage of these hosts, or of one, in the last seconds. Of several file systems, the fullest counts. */
+async function loadHosts(fetch: Fetch, seconds: number, onlyId?: string): Promise<{ times: number[]; hosts: Host[] }> {
   const { groups } = await fetch<RulesAnswer>("/api/v1/alerts/rules", { search: "Host" });
   const rules = groups.find(({ key }) => key === HOST_RULES)?.rules ?? [];
   const queries = RESOURCES.map(([resource]) => {
-    const query = rules.find(({ name }) => name === RULES[resource])?.query ?? "";
+    const ofAllHosts = rules.find(({ name }) => name === RULES[resource])?.query ?? "";
+    const query = onlyId ? restrictToHost(ofAllHosts) : ofAllHosts;
     return { expr: query && resource === "disk" ? `1 - (${query})` : query, legend: "" };
   });
   const now = Math.ceil(Date.now() / 1000);
   const { times, series } = await queryRange(
     queries,
-    new Map(),
+    onlyId ? hostVariables(onlyId) : new Map(),
     fetch,
     [now - seconds, now],
     seconds ? STEP_SECONDS : 1,
@@ -112,7 +113,7 @@ const COLUMNS: readonly Column<Host>[] = [
 
 /** The last hour of one of these hosts. */
 export function OtherHostPanel({ id }: { id: string }) {
-  const query = useLoad("usage of other hosts", (fetch) => loadHosts(fetch, 3600), OPTIONS);
+  const query = useLoad(`usage of host ${id}`, (fetch) => loadHosts(fetch, 3600, id), OPTIONS);
   return (
     <QueryContent query={query}>
       {({ times, hosts }) => {

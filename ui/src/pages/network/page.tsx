@@ -65,7 +65,7 @@ export function NetworkPage() {
       )}
       {parameter("host") && !parameter("node") && (
         <SelectionPanel name="host">
-          <OtherHostPanel id={parameter("host")} />
+          <OtherHostPanel key={parameter("host")} id={parameter("host")} />
         </SelectionPanel>
       )}
     </div>
