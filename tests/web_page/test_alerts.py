@@ -37,6 +37,13 @@ RULES = [
     },
     {"alert": "Patient", "expr": "vector(1)", "for": "1w"},
 ]
+BROKEN_WORDS = """heading => [...heading.querySelector("bdi").childNodes].flatMap(node =>
+    [...node.textContent.matchAll(/\\w+/g)].filter(({0: word, index}) => {
+        const range = new Range();
+        range.setStart(node, index);
+        range.setEnd(node, index + word.length);
+        return range.getClientRects().length > 1;
+    }).map(([word]) => word))"""
 SETTINGS = {
     "baselines": [{"name": "backlog", "expr": "sum(queue_size_ratio)"}],
 }
@@ -144,6 +151,20 @@ def test_failed_span_of_an_incident_is_two_clicks_from_the_start_page(session, s
     user.read(page.get_by_role("complementary").get_by_role("heading", name="POST /bookings"))
     assert user.clicks == 2
     post_alerts(server, "Gateway", endsAt=datetime.now(UTC).isoformat())
+
+
+def test_title_on_a_phone_breaks_between_the_parts_of_a_name(session, server):
+    title = "oteldemo.ProductCatalogService/GetProductRecommendations fails"
+    incident = find_incident(server, "cart") | {"title": title}
+    details = server.get_json(f"/api/v1/incidents/{incident['id']}") | {"incident": incident}
+    incidents = server.get_json("/api/v1/incidents") | {"incidents": [incident]}
+    session.page.route("**/api/v1/incidents/*", lambda route: route.fulfill(json=details))
+    session.page.route(re.compile(r"/api/v1/incidents(\?|$)"), lambda route: route.fulfill(json=incidents))
+    session.page.set_viewport_size({"width": 390, "height": 844})
+
+    for path in ("/incidents", f"/incidents/{incident['id']}"):
+        heading = session.open(path).get_by_role("heading", name=title)
+        assert heading.evaluate(BROKEN_WORDS) == []
 
 
 def test_overview_charts_the_rule_of_an_incident_whose_service_has_not_changed(session):

@@ -15,3 +15,8 @@ export function Names({ values }: { values: readonly string[] }) {
     </>
   ));
 }
+
+/** Let lines break between the parts of long names, such as `shop.Catalog/GetProduct`, but not in numbers. */
+export function withLineBreaks(text: string) {
+  return text.split(/(?<=\S[._/])(?=\p{L})/u).flatMap((part, index) => (index ? [<wbr key={index} />, part] : [part]));
+}

@@ -1,6 +1,7 @@
 import "./summary-lines.css";
 
 import type { SummaryLine } from "../../api/schemas";
+import { withLineBreaks } from "../../components/name";
 import { formatSentence } from "./sentence";
 
 const TITLES = {
@@ -18,7 +19,7 @@ export function SummaryLines({ lines, near }: { lines: readonly SummaryLine[]; n
     <>
       {lines.map(({ type, text }) => (
         <p key={text} class="summary-line">
-          <strong>{TITLES[type]}</strong> <bdi>{formatSentence(text, near)}</bdi>
+          <strong>{TITLES[type]}</strong> <bdi>{withLineBreaks(formatSentence(text, near))}</bdi>
         </p>
       ))}
     </>

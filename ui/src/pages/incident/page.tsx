@@ -3,6 +3,7 @@ import { useState } from "preact/hooks";
 import { Card } from "../../components/card";
 import { Icon } from "../../components/icon";
 import { lazy } from "../../components/lazy";
+import { withLineBreaks } from "../../components/name";
 import { Placeholder, PlaceholderRows } from "../../components/placeholder";
 import { QueryContent } from "../../components/query-content";
 import { displayName, formatTime } from "../../format";
@@ -103,7 +104,7 @@ function Heading({ incident }: { incident: Incident }) {
   return (
     <div class="incident-heading incident-text">
       <h2>
-        <bdi>{displayName(title)}</bdi>
+        <bdi>{withLineBreaks(displayName(title))}</bdi>
       </h2>
       <p class="tools incident-facts">
         <IncidentSeverity incident={incident} />

@@ -1,5 +1,6 @@
 import type { ComponentChildren } from "preact";
 
+import { withLineBreaks } from "../../components/name";
 import { displayName, plural } from "../../format";
 import type { Incident } from "../alerts/types";
 import { AcknowledgeButton } from "./actions";
@@ -15,7 +16,7 @@ export function IncidentRow({ incident, children }: { incident: Incident; childr
       <div class="incident-text">
         <h2>
           <a href={incidentLink(incident.id)}>
-            <bdi>{displayName(incident.title)}</bdi>
+            <bdi>{withLineBreaks(displayName(incident.title))}</bdi>
           </a>
         </h2>
         {cause && (

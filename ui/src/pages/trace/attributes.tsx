@@ -1,4 +1,5 @@
 import { link } from "../../state/location";
+import { withLineBreaks } from "../../components/name";
 import { attributeCondition } from "../../filter/conditions";
 import { LinkedValue } from "../../links/linked-value";
 import type { Values } from "../../links/urls";
@@ -49,9 +50,4 @@ export function Attributes({ title, attributes = [], dropped = 0, scope, inherit
       {dropped > 0 && <p class="quiet">{dropped} more were dropped by the sender or the store.</p>}
     </details>
   );
-}
-
-/** Allow line breaks only after dots and underscores. */
-function withLineBreaks(name: string) {
-  return name.split(/(?<=[._])/).flatMap((part, index) => (index ? [<wbr key={index} />, part] : [part]));
 }
