@@ -146,11 +146,27 @@ def test_failed_span_of_an_incident_is_two_clicks_from_the_start_page(session, s
     user.read(page.get_by_text("ledger fails with PoolTimeout. 25 of 25 failed traces began to fail at ledger."))
     user.read(page.get_by_role("group", name="Affected part of the map").locator('[data-id="service:ledger"]'))
     expect(page.get_by_role("table", name="Example traces").get_by_role("link")).to_have_count(3)
+    user.read(page.get_by_role("table", name="Example traces").get_by_text("PoolTimeout: no connection").first)
     user.select(page.get_by_role("link", name="Open example trace"))
 
     user.read(page.get_by_role("complementary").get_by_role("heading", name="POST /bookings"))
     assert user.clicks == 2
     post_alerts(server, "Gateway", endsAt=datetime.now(UTC).isoformat())
+
+
+def test_example_traces_without_an_exception_say_what_has_failed(session, server):
+    described, unexplained, caller = (span("GET /rates", kind=SERVER, error=True) for _ in range(3))
+    described.status.message = "no rate for CHF"
+    call = span("GET", kind=CLIENT, parent=caller, error=True, attributes={"http.response.status_code": 503})
+    server.export(request({"rates": [described, unexplained, caller, call]}))
+    eventually(lambda: len(server.get_json("/api/v1/traces", q="service = rates")["traces"]) == 3)
+    post_alerts(server, "Rates")
+
+    table = open_incident(session, server, "rates").get_by_role("table", name="Example traces")
+
+    for text in ("no rate for CHF", "Failed without a message", "Began in rates · GET: HTTP 503"):
+        expect(table.get_by_text(text)).to_be_visible()
+    post_alerts(server, "Rates", endsAt=datetime.now(UTC).isoformat())
 
 
 def test_title_on_a_phone_breaks_between_the_parts_of_a_name(session, server):

@@ -10,6 +10,7 @@ import { joinConditions } from "../../filter/conditions";
 import { formatDuration, formatTime } from "../../format";
 import { link } from "../../state/location";
 import type { Alert, Incident } from "../alerts/types";
+import { ExampleError } from "./example-error";
 import { minutesBefore } from "./period";
 
 const COUNT = 3;
@@ -68,7 +69,7 @@ export function ExampleTraces({ query }: { query: QueryResult<Examples> }) {
       <QueryContent query={query}>
         {({ traces, errors }) =>
           traces.length ? (
-            <Table caption="Example traces" columns={columns(traces, errors)} rows={traces} rowKey={(row) => row.trace_id} />
+            <Table caption="Example traces" columns={columns(errors)} rows={traces} rowKey={(row) => row.trace_id} />
           ) : (
             <p class="quiet">The traces of this incident are no longer stored.</p>
           )
@@ -81,31 +82,21 @@ export function ExampleTraces({ query }: { query: QueryResult<Examples> }) {
 const spanName = ({ values, root_service, root_operation }: TraceSummary) => `${values[0] ?? root_service} · ${values[1] ?? root_operation}`;
 const spanDuration = ({ values, duration_ns }: TraceSummary) => Number(values[3] ?? duration_ns);
 
-function columns(traces: readonly TraceSummary[], errors: readonly ErrorGroup[]): Column<TraceSummary>[] {
-  const describeError = ({ trace_id, values: [, , status] }: TraceSummary) => {
-    const group = errors.find(({ traces }) => traces.includes(trace_id));
-    return group ? [group.type, group.summary].filter(Boolean).join(": ") : status === "error" ? "Failed" : "";
-  };
-  const all: (Column<TraceSummary> | false)[] = [
+function columns(errors: readonly ErrorGroup[]): Column<TraceSummary>[] {
+  return [
     {
       title: "Operation",
       cell: (row) => (
-        <a href={exampleLink(row)}>
-          <Name value={spanName(row)} />
-        </a>
+        <>
+          <a href={exampleLink(row)}>
+            <Name value={spanName(row)} />
+          </a>
+          <ExampleError trace={row} errors={errors} />
+        </>
       ),
       width: "auto",
-      length: (row) => spanName(row).length,
-    },
-    traces.some(describeError) && {
-      title: "Error",
-      cell: (row) => <span class="bad">{describeError(row) && <Name value={describeError(row)} />}</span>,
-      width: "auto",
-      length: (row) => describeError(row).length,
-      priority: 2,
     },
     { title: "Duration", cell: (row) => formatDuration(spanDuration(row)), sortValue: spanDuration },
     { title: "Time", cell: (row) => formatTime(row.start), sortValue: (row) => Number(row.start), width: 9, priority: 2 },
   ];
-  return all.filter((column) => column !== false);
 }
