@@ -11,11 +11,13 @@ function start([path, parameters]: ApiRequest, occasion: Occasion = isLive.value
 }
 
 const [page, id] = pathSegments.value;
-if (page === undefined) start(incidentsRequest(), "once");
+if (page === undefined) {
+  start(incidentsRequest(), "once");
+  start(incomingRequest());
+}
 if (page === undefined || (page === "services" && !id)) {
   start(comparedServicesRequest());
   start(queuesRequest());
 }
-if (page === undefined) start(incomingRequest());
 if (page === "map" && !parameter("as")) start(serviceMapRequest());
 if (page === "traces" && id && isCompleteTraceId(id)) start(traceSpansRequest(id), "once");

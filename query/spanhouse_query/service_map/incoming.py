@@ -88,7 +88,7 @@ class _Period(NamedTuple):
 
 async def incoming_requests(context: RequestContext, parameters: IncomingParameters) -> IncomingAnswer:
     context = parameters.narrow(context)
-    list_services = partial(Listing, context, all_services(), keeps_rows=True, environment=context.environment)
+    list_services = partial(Listing, context, all_services(), environment=context.environment)
     listing = list_services(parameters.range)
     current = await _read_period(context, listing)
     helpers = current.entrances.find_helpers() if current else []
@@ -104,11 +104,10 @@ async def incoming_requests(context: RequestContext, parameters: IncomingParamet
 
 
 async def _read_period(context: RequestContext, listing: Listing) -> _Period | None:
-    await listing.read(apdex_t=0)
-    reader, red = context.reader, listing.red
-    rows = listing.rows_of(red.effective, AGENT_SERVICE)
+    rows = await listing.read_rows(omitted=AGENT_SERVICE)
     if rows is None:
         return None
+    reader, red = context.reader, listing.red
     window = align_window(red.effective, reader.now, context.settings.retention)
     edges = await read_edges(context, window, EdgeQuery(MEASURES))
     table = resolve_nodes(edges.table, await reader.fetch_node_names())

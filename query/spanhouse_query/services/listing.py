@@ -118,12 +118,14 @@ class Listing:
         entries = list(self._mark(current, previous, history, judgements))
         return sorted(entries, key=self._rank)
 
+    async def read_rows(self, omitted: str) -> ServiceMinutes | None:
+        """Return the rows of the range as `rows_of` does, without the cost of adding them up for each service."""
+        await self._load_view(self.red.effective.start)
+        return _omit_service(await self._read_rows(self.red, self.steps), omitted)
+
     def rows_of(self, period: TimeRange, omitted: str | None) -> ServiceMinutes | None:
         """Return the rows of a period that was read, without those of one service. Return None if there are none."""
-        rows = self._rows.get(self._select(period)[0].effective)
-        if rows and omitted in rows.names:
-            rows = rows[rows.counts.service != rows.names.index(omitted)]
-        return rows if rows and len(rows.counts) else None
+        return _omit_service(self._rows.get(self._select(period)[0].effective), omitted)
 
     def skip_empty_start(self) -> None:
         """Begin the steps with the first minute that was read, so that a new installation gets shorter ones.
@@ -191,15 +193,19 @@ class Listing:
         return self._view.of_history(red)
 
     async def _read_totals(self, red: RedSource, steps: Steps, apdex_t: int = 0) -> dict[Key, Totals]:
-        reader, rows = self._context.reader, self._minutes and self._minutes.within(red.effective)
-        if rows is None and not self._keeps_rows:
-            return await read_totals(reader, self._subject, red, steps, apdex_t)
-        rows = rows or await read_service_steps(reader, red, steps.start, steps.length)
+        if self._minutes is None and not self._keeps_rows:
+            return await read_totals(self._context.reader, self._subject, red, steps, apdex_t)
+        rows = await self._read_rows(red, steps)
         if rows is None or not len(rows.counts):
             return {}
         if self._keeps_rows:
             self._rows[red.effective] = rows
         return await to_thread.run_sync(add_up_services, rows, steps, apdex_t)
+
+    async def _read_rows(self, red: RedSource, steps: Steps) -> ServiceMinutes | None:
+        if self._minutes:
+            return self._minutes.within(red.effective)
+        return await read_service_steps(self._context.reader, red, steps.start, steps.length)
 
     async def _judge(self, current: Mapping[Key, Totals], previous: Mapping[Key, Totals]) -> dict[Key, Judgement]:
         source = SampleSource(self._context, repr((self._subject, self._view)), self._read_samples)
@@ -255,3 +261,9 @@ class Listing:
         unit = max(longest, finest_tier(time_range.start, retention, now).unit)
         red = select_red_source(time_range, retention, now, step=unit if self._needs_steps else None)
         return red, Steps.covering(red.effective, unit, SPARKLINE_POINTS)
+
+
+def _omit_service(rows: ServiceMinutes | None, service: str | None) -> ServiceMinutes | None:
+    if rows and service in rows.names:
+        rows = rows[rows.counts.service != rows.names.index(service)]
+    return rows if rows and len(rows.counts) else None
