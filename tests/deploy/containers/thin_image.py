@@ -15,6 +15,7 @@ MOUNTS = sorted({str(ROOT), sys.prefix, sys.base_prefix})
 # What the official Python image has, as far as Spanhouse and the Containerfile use it.
 BASE_PACKAGES = ["base-files", "coreutils", "dash", "libc-bin", "libstdc++6", "passwd", "tzdata"]
 _PYTHON_LIBRARIES = ["libbz2-1.0", "libexpat1", "libffi8", "liblzma5", "libsqlite3-0", "libssl3", "libuuid1", "zlib1g"]
+PYTHON_PACKAGES = [*BASE_PACKAGES, *_PYTHON_LIBRARIES]
 # /root would keep the user of the image from a Python that is mounted below it.
 _OMITTED = re.compile(r"/root$|/usr/share/(doc|info|locale|man)/")
 _FILES = {
@@ -27,7 +28,7 @@ _FILES = {
 def build_thin_image(podman):
     require_program("wget")
     _write_bytecode()
-    import_root(podman, "base", [*BASE_PACKAGES, *_PYTHON_LIBRARIES, "wget"])  # wget checks the health of ClickHouse
+    import_root(podman, "base", [*PYTHON_PACKAGES, "wget"])  # wget checks the health of ClickHouse
     podman.skip_if_refused("run", "--rm", "--memory=64m", "--publish=127.0.0.1:1:1", "base", "true")
 
     stage = CONTAINERFILE.read_text().rpartition("FROM ${PYTHON_IMAGE}\n")[2]
