@@ -75,3 +75,32 @@ jobs:
         python-version: "3.13"
     # .ci/install needs Debian, so tests whose programs are missing are skipped.
     - run: make install test-release PART=${{ matrix.part }}/12
+
+  nightly-cluster:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04  # without a container, because the tests start the images of ClickHouse and Keeper
+    timeout-minutes: 90
+    env:
+      NATIVE_BUILD: required
+    steps:
+    - uses: actions/checkout@v5
+      with:
+        fetch-depth: 0
+    - uses: actions/setup-python@v6
+      with:
+        python-version: "3.13"
+    - run: sudo apt-get update && sudo apt-get install --yes nginx-light
+    - run: make install test-cluster
+
+  nightly-chart:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+    - uses: actions/checkout@v5
+    - uses: helm/kind-action@v1
+      with:
+        cluster_name: spanhouse
+    - run: tests/deploy/on_kind.sh
+    - if: failure()
+      run: kubectl --namespace spanhouse describe pods; kubectl --namespace spanhouse logs spanhouse-0

@@ -1,4 +1,4 @@
-"""The program `clickhouse` in a container of the official image, or from the file in TEST_CLICKHOUSE_BINARY."""
+"""The program `clickhouse` in containers of the official images, or from the file in TEST_CLICKHOUSE_BINARY."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ class Program:
 
     def __init__(self, mode: str, directory: Path) -> None:
         with (directory / "output").open("ab") as output:
-            command = [*self._command_prefix(directory), mode, f"--config-file={directory}/config.xml"]
+            command = [*self._command_prefix(mode, directory), f"--config-file={directory}/config.xml"]
             self.process = subprocess.Popen(
                 command, cwd=directory, stdin=subprocess.DEVNULL, stdout=output, stderr=output
             )
@@ -46,8 +46,8 @@ class Program:
                 self.process.wait(2 if number is signal.SIGKILL else 120)
             number = signal.SIGKILL
 
-    def _command_prefix(self, directory: Path) -> list[str]:
-        return ["env", _NO_WATCHDOG, os.environ["TEST_CLICKHOUSE_BINARY"]]
+    def _command_prefix(self, mode: str, directory: Path) -> list[str]:
+        return ["env", _NO_WATCHDOG, os.environ["TEST_CLICKHOUSE_BINARY"], mode]
 
 
 class Container(Program):
@@ -65,27 +65,28 @@ class Container(Program):
     def send_signal(self, number: signal.Signals) -> None:
         subprocess.run([self._engine, "kill", f"--signal={number.name}", self._name], capture_output=True, check=False)
 
-    def _command_prefix(self, directory: Path) -> list[str]:
+    def _command_prefix(self, mode: str, directory: Path) -> list[str]:
         # ClickHouse must run as the owner of its files. In a rootless container, that is root.
         user = "0:0" if _is_rootless(self._engine) else f"{os.getuid()}:{os.getgid()}"
         return [
             *(self._engine, "run", "--rm", f"--name={self._name}", "--network=host", f"--user={user}"),
             *(f"--volume={directory}:{directory}", f"--workdir={directory}", "--security-opt=label=disable"),
-            *("--pids-limit=-1", f"--env={_NO_WATCHDOG}", "--entrypoint=clickhouse", _image()),
+            *("--pids-limit=-1", f"--env={_NO_WATCHDOG}", f"--entrypoint=clickhouse-{mode}", _image(mode)),
         ]
 
 
 @functools.cache
 def find_clickhouse() -> type[Program]:
-    """Return the way to run ClickHouse on this machine, and download its image. Raises MissingProgramError."""
+    """Return the way to run ClickHouse on this machine, and download its images. Raises MissingProgramError."""
     if binary := os.environ.get("TEST_CLICKHOUSE_BINARY"):
         if not (path := shutil.which(binary)):
             raise MissingProgramError(f"TEST_CLICKHOUSE_BINARY is {binary!r}, which is not a program")
         os.environ["TEST_CLICKHOUSE_BINARY"] = str(Path(path).absolute())
         return Program
     engine = _find_engine()
-    if not _succeeds(engine, "image", "inspect", _image()) and not _succeeds(engine, "pull", _image()):
-        raise MissingProgramError(f"`{engine} pull {_image()}` failed")
+    for image in map(_image, ("server", "keeper")):
+        if not _succeeds(engine, "image", "inspect", image) and not _succeeds(engine, "pull", image):
+            raise MissingProgramError(f"`{engine} pull {image}` failed")
     return Container
 
 
@@ -106,9 +107,9 @@ def _is_rootless(engine: str) -> bool:
     return bool(re.search(r"^\s*rootless(: true)?$", information, re.MULTILINE))
 
 
-def _image() -> str:
-    (image,) = set(re.findall(r"clickhouse/clickhouse-server:\S+", _COMPOSE_FILE.read_text()))
-    return f"docker.io/{image}"
+def _image(mode: str) -> str:
+    (version,) = set(re.findall(r"clickhouse/clickhouse-server:(\S+)", _COMPOSE_FILE.read_text()))
+    return f"docker.io/clickhouse/clickhouse-{mode}:{version}"
 
 
 def _succeeds(*command: str) -> bool:
