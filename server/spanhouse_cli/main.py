@@ -44,6 +44,7 @@ COMMANDS_BY_TASK = {
     "Maintain data": (backup, restore, verify, delete, quarantine),
     "Run on several machines": (collector, query, promote, migrate, shards, primary, witness),
 }
+_OTHER_SPELLINGS = {"analyse": "analyze", "analyze": "analyse"}
 
 
 class Commands(click.Group):
@@ -74,7 +75,11 @@ class Commands(click.Group):
 @click.group(
     cls=Commands,
     commands=[command for commands in COMMANDS_BY_TASK.values() for command in commands],
-    context_settings={"help_option_names": ["-h", "--help"]},
+    context_settings={
+        "help_option_names": ["-h", "--help"],
+        # Click applies this to the name of a command only if there is none with that name.
+        "token_normalize_func": lambda name: _OTHER_SPELLINGS.get(name, name),
+    },
 )
 @click.version_option(package_name="spanhouse", message="spanhouse %(version)s")
 def main() -> None:

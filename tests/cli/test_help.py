@@ -156,3 +156,8 @@ def test_help_does_not_import_heavy_packages():
         "print([name for name in heavy if name in sys.modules])"
     )
     assert subprocess.run([sys.executable, "-c", program], capture_output=True, text=True).stdout == "[]\n"
+
+
+@pytest.mark.parametrize(("command", "spelling"), [("analyze", "analyse"), ("alerts analyse", "alerts analyze")])
+def test_both_spellings_name_the_same_command(command, spelling):
+    assert help_text(spelling) == help_text(command)
