@@ -87,3 +87,12 @@ def test_index_lists_every_page():
 @pytest.mark.slow
 def test_every_image_is_shown():
     assert set(DOCS.glob("images/*")).difference(*map(linked_files, PAGES)) == set()
+
+
+@pytest.mark.slow
+def test_no_two_pages_share_a_title():
+    headings = [page.read_text("utf-8").partition("\n")[0] for page in DOCS.rglob("*.md")]
+    labels = re.findall(r"^- \[(.*?)\]", (DOCS / "README.md").read_text("utf-8"), re.MULTILINE)
+    for titles in (headings, labels):
+        assert len(titles) > 100
+        assert [title for title in titles if titles.count(title) > 1] == []

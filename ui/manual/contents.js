@@ -47,8 +47,14 @@ function* relativeLinks(path, tokens) {
     if (token.type !== "link_open" || isExternal(token.attrGet("href"))) continue;
     const end = tokens.findIndex(({ type }, index) => index > start && type === "link_close");
     const label = plainText(tokens.slice(start, end));
-    yield { ...resolveLink(path, token.attrGet("href")), label, paragraph: plainText(tokens) };
+    yield { ...resolveLink(path, token.attrGet("href")), label, paragraph: textWithComments(tokens) };
   }
+}
+
+/** The comments in the index have further words for the search. */
+function textWithComments(tokens) {
+  const comments = tokens.flatMap(({ content }) => /^<!--(.*)-->$/.exec(content)?.[1] ?? []);
+  return [plainText(tokens), ...comments].join(" ");
 }
 
 /** Return a group of links for each section of the index. */
