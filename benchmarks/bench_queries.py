@@ -10,6 +10,7 @@ measured under load, and traces of up to 100,000 spans are read.
     python -m benchmarks.bench_queries --spans 1000000 --days 3        # small data set in a temporary directory
     python -m benchmarks.bench_queries --data-dir DIRECTORY --profile  # with the duration of each SQL statement
 
+With --hours, the other hours are copies of the first. A second run on the same directory reuses its data.
 "planning" in the profile is the duration of a statement for a tenant without data. Exit status 1: a map contains a
 wrong number of calls, or a search finds nothing. Missed goals are no failure.
 """
