@@ -20,8 +20,8 @@ _RED = """service, operation, kind, entry, {}, sum(spans), sum(truncated), sum(r
     min(duration_min), max(duration_max), sumMap(buckets), min(first_seen), max(last_seen), sumMap(client_errors)"""
 _RED_PERIODS = {"red_1m": "minute", "red_1h": "hour", "red_1d": "day"}
 _COLUMNS = {
-    "all_spans": """* EXCEPT (tenant, arrived, sides, operation, peer_type, peer, class, workload, entry_type)
-        REPLACE (bitAnd(marks, 63) AS marks)""",  # the views do not set the last two
+    # The views do not set the last two bits.
+    "all_spans": "* EXCEPT (tenant, arrived, {native_columns}) REPLACE (bitAnd(marks, 63) AS marks)",
     "trace_index FINAL": "* EXCEPT (tenant, uses) REPLACE (arraySort(services::Array(String)) AS services)",
     **{table: _RED.format(period) for table, period in _RED_PERIODS.items()},
     "attribute_keys FINAL": "* EXCEPT tenant",
@@ -87,10 +87,19 @@ def read_rows(store, table, tenant):
     if table == "call_spans":
         return read_call_spans(store, tenant)
     grouping = "GROUP BY ALL" if table in _RED_PERIODS else ""
+    columns = _COLUMNS[table]
+    if table == "all_spans":
+        columns = columns.format(native_columns=list_native_columns(store))
     sql = f"""
         SELECT hex(formatRow('TSKV', *)) AS row
-        FROM (SELECT {_COLUMNS[table]} FROM {table} WHERE tenant = {{tenant:String}} {grouping})"""
+        FROM (SELECT {columns} FROM {table} WHERE tenant = {{tenant:String}} {grouping})"""
     return Counter(bytes.fromhex(row["row"]) for row in store.rows(sql, {"tenant": tenant}))
+
+
+def list_native_columns(store):
+    """Return the columns of spans that only the native module fills, separated by commas."""
+    native, views = ({row["name"] for row in store.rows(f"DESCRIBE {table}")} for table in ("spans_v2", "spans"))
+    return ", ".join(sorted(native - views))
 
 
 def read_call_spans(store, tenant):

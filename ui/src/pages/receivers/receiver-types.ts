@@ -1,4 +1,5 @@
 /** The types of receivers with their fields, and the settings that a form sends. */
+import type { StoredReceiverBody } from "../../api/schemas";
 
 export interface Field {
   key: string;
@@ -79,7 +80,7 @@ export const RECEIVER_TYPES: Readonly<Record<string, ReceiverType>> = {
     hint: "Add an API integration to a team, and copy its key.",
     fields: [{ key: "api_key", label: "API key" }, apiUrl("api_url", "https://api.opsgenie.com")],
   },
-};
+} satisfies Record<StoredReceiverBody["type"], ReceiverType>;
 
 /** Return the titles of types that are separated by commas. Files can have types that forms lack. */
 export function typeTitles(types: string): string {
