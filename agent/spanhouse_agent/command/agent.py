@@ -23,7 +23,7 @@ from spanhouse_agent.delivery.access import CollectorAccess, visible_url
 from spanhouse_agent.delivery.delivery import Delivery
 from spanhouse_agent.prometheus.scraper import TargetScrapers
 from spanhouse_agent.prometheus.target import Target
-from spanhouse_agent.scrapers.host import SCRAPERS, HostScrapers
+from spanhouse_agent.scrapers.host import APPLICATIONS, NETWORK, SCRAPERS, SYSTEM, HostScrapers
 from spanhouse_agent.telemetry import Point
 
 _SHUTDOWN_SECONDS = 1.6
@@ -159,15 +159,21 @@ class Agent:
             has_address.set()
 
     async def _report(self) -> None:
-        while True:
-            next_report = time.monotonic() + self._options.interval
+        intervals = {
+            SYSTEM: self._options.system_interval or self._options.interval,
+            NETWORK: self._options.network_interval or self._options.interval,
+            APPLICATIONS: self._options.interval,
+        }
+        own_points: list[Point] = []
+        async for groups in reports.follow_intervals(intervals):
             now = self._clock()
-            points = await asyncio.to_thread(self._scrapers.scrape, now)
+            points = await asyncio.to_thread(self._scrapers.scrape, now, groups)
             if self._gossip:
                 self._gossip.observe(points)
-            self._delivery.emit(self._series.replace([*points, *self._own_points(now)], now), ())
+            if APPLICATIONS in groups:  # servers expect these points at `interval`, and otherwise call the host silent
+                own_points = self._own_points(now)
+            self._delivery.emit(self._series.replace([*points, *own_points], now), ())
             self._delivery.send_now()
-            await asyncio.sleep(next_report - time.monotonic())
 
     def _own_points(self, now: int) -> list[Point]:
         collector, _ = self._delivery.last_delivery()

@@ -31,7 +31,7 @@ def _option(default: Any, parse: Callable[[object], Any], metavar: str, descript
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Options:
-    """The options of the agent. scrapers: None for all."""
+    """The options of the agent. scrapers: None for all. system_interval, network_interval: None for `interval`."""
 
     collectors: tuple[str, ...] = _option((), values.urls, "URL", "collectors, in order of preference")
     copies: tuple[tuple[str, ...], ...] = _option((), values.url_lists, "URLS", "another list that gets all data")
@@ -48,6 +48,8 @@ class Options:
     host_name: str = _option("", values.text, "NAME", "name of this host")
     address: str = _option("", values.text, "HOST", "address at which other agents reach this host")
     interval: float = _option(30.0, values.interval, "DURATION", "time between reports; default: 30s")
+    system_interval: float | None = _option(None, values.host_interval, "DURATION", "interval of system metrics")
+    network_interval: float | None = _option(None, values.host_interval, "DURATION", "interval of network metrics")
     poll_interval: float | None = _option(None, values.interval, "DURATION", "time between requests for the checks")
     collector_timeout: float = _option(10.0, values.interval, "DURATION", "time to wait for a response; default: 10s")
     scrapers: tuple[str, ...] | None = _option(None, values.names, "NAMES", "host metrics to collect; default: all")

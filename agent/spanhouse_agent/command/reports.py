@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import platform
 import socket
+import time
 from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
 from contextlib import suppress
 from urllib.parse import urlsplit
@@ -64,6 +65,19 @@ def _find_address(collectors: Sequence[str]) -> str:
     return ""
 
 
+async def follow_intervals(intervals: Mapping[str, float]) -> AsyncIterator[set[str]]:
+    """Yield the names that are due, at first all. intervals: seconds by name."""
+    next_times = dict.fromkeys(intervals, time.monotonic())
+    while True:
+        now = time.monotonic()
+        due_names = {name for name, at in next_times.items() if at <= now}
+        for name in due_names:
+            # Without drift, intervals of 10 s and 30 s share a request. After a pause, missed turns are left out.
+            next_times[name] = max(next_times[name] + intervals[name], now + intervals[name] / 2)
+        yield due_names
+        await asyncio.sleep(min(next_times.values()) - time.monotonic())
+
+
 def count_dropped(totals: Mapping[str, int], previous: Mapping[str, int], start: int, now: int) -> Iterator[Point]:
     """Yield the differences between two totals of lost data."""
     for reason, total in totals.items():
@@ -78,7 +92,7 @@ class OpenSeries:
         self._points: dict[tuple[object, ...], Point] = {}
 
     def replace(self, points: Sequence[Point], now: int) -> list[Point]:
-        """Return the points of a report, and a point without a value for each series that it no longer has."""
+        """Return the points that the last report did not have, and one without a value for each series that ends."""
         current = {(point.metric, *point.attributes.items()): point for point in points}
         ends = [
             # Two points of a series in the same millisecond would count as one.
@@ -86,5 +100,7 @@ class OpenSeries:
             for series, point in self._points.items()
             if series not in current and point.value is not None and point.metric.kind != "counter"
         ]
+        reported = {id(point) for point in self._points.values()}
+        new_points = [point for point in points if id(point) not in reported]
         self._points = current
-        return [*points, *ends]
+        return [*new_points, *ends]

@@ -101,6 +101,14 @@ def interval(value: object) -> float:
     return seconds
 
 
+def host_interval(value: object) -> float:
+    """Parse an interval like `interval`, but only one that puts several points into each window of a rate."""
+    with suppress(ValueError):
+        if (seconds := interval(value)) <= 60:
+            return seconds
+    raise ValueError("expected a duration from 1s to 1m: rules and dashboards of hosts need a point in each minute")
+
+
 def size(value: object) -> float:
     match = re.fullmatch(r"(\d+(?:\.\d+)?)\s*([a-z]*)", text(value).lower())
     if not match or match[2] not in _BYTES:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections import Counter
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from functools import partial
 from pathlib import Path
 from typing import TypeAlias
@@ -37,6 +37,9 @@ SCRAPERS = (
     "virtual_machines",
 )
 """The names of the built-in scrapers."""
+SYSTEM, NETWORK, APPLICATIONS = "system", "network", "applications"
+"""The groups of scrapers, each of which has an interval. Programs and plug-ins are applications."""
+_GROUPS = dict.fromkeys(SCRAPERS, SYSTEM) | {"network": NETWORK, "connections": NETWORK}
 MAX_SERIES = 10
 MAX_POINTS = 95
 """Leaves room for the agent's own metrics in a report of 100 points."""
@@ -89,11 +92,18 @@ class HostScrapers:
             # Plug-ins had these names first. They run only if the option lists them.
             self._scrapers[name] = last[name] if names == SCRAPERS else _find_plugin(name, last[name])
         self._calls = IsolatedCalls[list[Point]]("the scraper", timeout)
+        self._results: dict[str, list[Point]] = {name: [] for name in self._scrapers}
         self._limited_metrics: set[str] = set()
 
-    def scrape(self, now_ns: int) -> list[Point]:
-        """Return the points of one report. Counters begin with the second. Blocks for at most the timeout."""
-        results = self._calls.run({name: partial(_run, scraper, now_ns) for name, scraper in self._scrapers.items()})
+    def scrape(self, now_ns: int, groups: Collection[str] = (SYSTEM, NETWORK, APPLICATIONS)) -> list[Point]:
+        """Run the scrapers of some groups, and return the latest points of all, because they share the limits.
+
+        Counters begin with the second run. Blocks for at most the timeout.
+        """
+        names = [name for name in self._scrapers if _GROUPS.get(name, APPLICATIONS) in groups]
+        new_results = self._calls.run({name: partial(_run, self._scrapers[name], now_ns) for name in names})
+        self._results |= {name: new_results.get(name, []) for name in names}
+        results = dict(self._results)
         # The limits do not apply to these: a machine that was left out could fail unnoticed.
         machines = results.pop("virtual_machines", [])
         report: list[Point] = []

@@ -39,7 +39,7 @@ class IsolatedCalls(Generic[T]):
                 self._warn(name, f"{type(error).__name__}: {error}")
             else:
                 results[name] = future.result()
-        self._failing = functions.keys() - results.keys()
+        self._failing = (self._failing | functions.keys()) - results.keys()
         return results
 
     def _warn(self, name: str, cause: str) -> None:

@@ -29,6 +29,13 @@ def test_agent_in_a_container_takes_the_name_of_the_host(tmp_path, content, name
     assert read(tmp_path, f"host_root: {tmp_path}", host_name="db").host_name == "db"
 
 
+@pytest.mark.parametrize("name", ["system_interval", "network_interval"])
+def test_interval_that_rules_cannot_follow_is_refused(tmp_path, name):
+    assert getattr(read(tmp_path, f"{name}: 60"), name) == 60
+    with pytest.raises(CannotStart, match=f"{name}: expected a duration from 1s to 1m: rules and dashboards"):
+        read(tmp_path, f"{name}: 61s")
+
+
 def test_file_is_read_as_people_write_it(tmp_path):
     options = read(
         tmp_path,

@@ -89,6 +89,27 @@ def test_agent_reports_runs_checks_and_ends_its_series(tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("frequent", ["interval", "system-interval", "network-interval"])
+def test_each_group_of_metrics_has_its_interval(tmp_path, frequent):
+    metrics = {"interval": UPTIME, "system-interval": "system.uptime", "network-interval": "system.network.connections"}
+    flags = ["--interval=1h", "--system-interval=1m", "--network-interval=1m", f"--{frequent}=1s"]
+
+    def list_times(flag):
+        return [point.time_unix_nano for point in collector.series(metrics[flag])]
+
+    with running_collector() as collector, running_agent(tmp_path, f"--collector={collector.url}", *flags):
+        eventually(lambda: len(set(list_times(frequent))) >= 3)
+
+    minutes = (max(list_times(frequent)) - min(list_times(frequent))) // 60e9
+    for flag in metrics.keys() - {frequent}:
+        assert 1 <= len(set(list_times(flag))) <= 1 + minutes
+    points = [(name, point.SerializeToString()) for name, point, _ in collector.points if name in metrics.values()]
+    assert len(set(points)) == len(points)
+    assert not any(point.flags for name in metrics.values() for point in collector.series(name))
+    assert collector.points[-1][2]["spanhouse.agent.interval"] == 1000 * (1 if frequent == "interval" else HOUR)
+
+
+@pytest.mark.slow
 def test_status_shows_a_wrong_key_until_it_is_replaced_with_client_certificates(tmp_path):
     authority, context = trustme.CA(), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     authority.issue_cert("127.0.0.1").configure_cert(context)

@@ -75,3 +75,15 @@ def test_plugin_keeps_the_name_of_a_newer_built_in_scraper():
     points = HostScrapers(["containers"], timeout=MAX_SECONDS).scrape(1)
 
     assert values(points, "queue.length") == {"": 3}
+
+
+def test_groups_with_different_intervals_share_the_limits(caplog):
+    scrapers = HostScrapers(["wide", "broken", "load"], timeout=MAX_SECONDS)
+    scrapers.scrape(1)
+    scrapers.scrape(2, ["system"])
+
+    points = scrapers.scrape(3, ["applications"])
+
+    assert len(points) == MAX_POINTS
+    assert {point.at for point in points if point.metric.name.startswith("system.")} == {2}
+    assert caplog.text.count("cannot read the scraper broken") == 1
