@@ -8,6 +8,7 @@ from functools import partial
 from spanhouse_monitors.fleet.snapshot import read_snapshot
 from spanhouse_monitors.monitors import Monitors
 from spanhouse_monitors.primary.group import Group
+from spanhouse_monitors.upstream.grouping import expand_attributes
 from spanhouse_monitors.upstream.options import Noise, UpstreamOptions
 from spanhouse_monitors.upstream.upstream import Upstream
 
@@ -20,6 +21,8 @@ def create_upstream(settings: Settings, monitors: Monitors, group: Group | None)
         key_file=settings.upstream_key_file,
         tenant=settings.upstream_tenant,
         metrics=settings.upstream_metrics,
+        interval=round(settings.upstream_interval * 1000),
+        attributes=expand_attributes(settings.upstream_group_by),
         min_nodes=settings.upstream_min_nodes,
         withholds=settings.upstream_withhold,
         noise={metric: Noise(epsilon, bound) for metric, epsilon, bound in settings.upstream_noise},

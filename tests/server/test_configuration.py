@@ -162,6 +162,10 @@ def test_paths_are_resolved(home, tmp_path, monkeypatch):
         ("query_rows", "\u0665", "a whole number from 0 upwards"),  # 5 in Arabic digits
         ("log_level", "loud", "debug, info, warning or error"),
         ("log_format", "xml", "text or json"),
+        ("upstream_interval", "30s", "1m, 2m, 3m"),
+        ("upstream_interval", "7m", "1m, 2m, 3m"),
+        ("upstream_group_by", "k8s.*", "exact names of attributes"),
+        ("upstream_group_by", "service", "exact names of attributes"),
         ("upstream_tenant", "my shop", "the name of a tenant"),
     ],
 )

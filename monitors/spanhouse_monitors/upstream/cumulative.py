@@ -7,7 +7,7 @@ point adds its difference to that point. An earlier point that arrives late adds
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass
 from itertools import chain
 
@@ -35,8 +35,8 @@ class Positions:
 class CumulativeSource(SampleReader):
     name = "cumulative"
 
-    def __init__(self, patterns: Iterable[str], excluded_metrics: Collection[str]) -> None:
-        super().__init__(_KINDS, patterns, excluded_metrics)
+    def __init__(self, patterns: Iterable[str], excluded_metrics: Collection[str], attributes: Set[str]) -> None:
+        super().__init__(_KINDS, patterns, excluded_metrics, attributes)
 
     async def advance(self, reader: Reader, minutes: Sequence[int], positions: Positions) -> Mapping[int, Reading]:
         """Return what the minutes have after the positions, and move these. `inputs` covers the whole minute."""

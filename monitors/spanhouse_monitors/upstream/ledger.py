@@ -15,10 +15,13 @@ from spanhouse_storage import QueryPool
 from spanhouse_storage.rows import ColumnTypes, insert_rows, select_rows
 
 from spanhouse_monitors.upstream.places import Place
+from spanhouse_monitors.upstream.received import ReceivedSource
+from spanhouse_monitors.upstream.schedule import Schedule
 
 SNAPSHOTS = "fleet"
 """The source that has a row for each minute in which this store was sending."""
 _POSITIONS = "positions"  # the source whose bodies are not requests, but the positions of cumulative series
+_SCHEDULE = "schedule"  # no requests either. Each batch repeats it, so that it expires last
 
 _TYPES: ColumnTypes = {"batch": "UInt64", "minute": "DateTime('UTC')", "revision": "UInt32", "inputs": "UInt64"}
 _OWN = "FROM rollups_sent WHERE tenant = {tenant:String}"
@@ -26,7 +29,8 @@ _END = "toInt64(toUnixTimestamp(minute)) * 1000"
 _ACCEPTED = "(SELECT max(batch) FROM rollups_accepted WHERE tenant = {tenant:String})"
 _HEAD = f"""
 SELECT greatest(max(batch), {_ACCEPTED}) AS last_batch, argMax(sender, batch) AS last_sender,
-    argMax(checked, batch) AS last_checked, minIf({_END}, source = '{SNAPSHOTS}') AS first_minute
+    argMax(checked, batch) AS last_checked, minIf({_END}, source = '{SNAPSHOTS}') AS first_minute,
+    maxIf({_END}, source NOT IN ('{SNAPSHOTS}', '{ReceivedSource.name}', '{_POSITIONS}', '{_SCHEDULE}')) AS last_period
 {_OWN}
 """
 _SINCE = "minute >= toDateTime(intDiv({since:Int64}, 1000), 'UTC')"
@@ -39,13 +43,16 @@ ORDER BY revision
 _WRITER = f"SELECT any(writer) AS winner {_OWN} AND batch = {{batch:UInt64}}"
 _WAITING = f"SELECT DISTINCT batch {_OWN} AND batch > {_ACCEPTED} ORDER BY batch LIMIT {{limit:UInt32}}"
 _BODY = f"""
-SELECT base64Encode(body) AS encoded {_OWN} AND batch = {{batch:UInt64}} AND source != '{_POSITIONS}'
+SELECT base64Encode(body) AS encoded
+{_OWN} AND batch = {{batch:UInt64}} AND source NOT IN ('{_POSITIONS}', '{_SCHEDULE}')
 ORDER BY source, minute
 """
 _RECENT_POSITIONS = f"{_OWN} AND source = '{_POSITIONS}' AND {_SINCE}"
 _LAST_POSITIONS = f"""
 SELECT base64Encode(body) AS encoded {_RECENT_POSITIONS} AND batch = (SELECT max(batch) {_RECENT_POSITIONS})
 """
+_SCHEDULES = f"{_OWN} AND source = '{_SCHEDULE}'"
+_LAST_SCHEDULE = f"SELECT body {_SCHEDULES} AND batch = (SELECT max(batch) {_SCHEDULES})"
 _ACCEPT = "INSERT INTO rollups_accepted (tenant, batch) SELECT {tenant:String}, {batch:UInt64}"
 
 
@@ -55,17 +62,19 @@ class Overtaken(Exception):
 
 @dataclass(slots=True)
 class Head:
-    """The state of the ledger. checked, first_minute: 0 if there are none yet."""
+    """The state of the ledger. checked, first_minute, last_period: 0 if there are none yet."""
 
     batch: int
     sender: str
     checked: int
     first_minute: int
+    last_period: int
+    schedule: Schedule
 
 
 @dataclass(frozen=True, slots=True)
 class Revision:
-    """What is sent at once for a source and a minute. number: from 0."""
+    """What is sent at once for a source and a period. minute: its end. number: from 0."""
 
     source: str
     minute: int
@@ -92,7 +101,9 @@ class Ledger:
         """Return the head. Read it before the revisions from which the next ones are computed."""
         (row,) = await self._rows(_HEAD)
         sender = row["last_sender"] or secrets.token_hex(8)
-        return Head(row["last_batch"], sender, row["last_checked"], row["first_minute"])
+        schedules = await self._rows(_LAST_SCHEDULE)
+        schedule = Schedule.decode(schedules[0]["body"]) if schedules else Schedule()
+        return Head(row["last_batch"], sender, row["last_checked"], row["first_minute"], row["last_period"], schedule)
 
     async def read_inputs(self, since: int) -> dict[tuple[str, int], int]:
         """Return how many inputs the revisions cover, by source and minute."""
@@ -119,6 +130,9 @@ class Ledger:
         """Store revisions as the batch after the head, all or none, and advance the head. Raises Overtaken."""
         batch, writer = head.batch + 1, secrets.token_hex(8)
         origin = {"tenant": self._tenant, "batch": batch, "writer": writer, "sender": head.sender}
+        if head.schedule != Schedule():
+            latest = max(head.checked, *(revision.minute for revision in revisions))
+            revisions = [*revisions, Revision(_SCHEDULE, latest, 0, 0, {}, head.schedule.encode())]
         rows = [
             {
                 **origin,

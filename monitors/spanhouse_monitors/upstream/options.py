@@ -7,7 +7,10 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import NamedTuple
 
+from spanhouse_runtime.units import MINUTE_MS
 from spanhouse_storage.tenant import DEFAULT_TENANT
+
+from spanhouse_monitors.upstream.grouping import DEFAULT_ATTRIBUTES
 
 
 class Noise(NamedTuple):
@@ -24,6 +27,7 @@ class UpstreamOptions:
     collectors: URLs of OTLP/HTTP, in the order in which they are tried. link: URL of the web UI of this instance.
     sender: id that the members of a group share. Without it, the store gets a random one.
     withholds: whether groups with fewer than `min_nodes` contributors are not sent. noise: by name of the metric.
+    interval: milliseconds that a histogram covers. attributes: by which histograms are grouped, besides their place.
     """
 
     collectors: Sequence[str]
@@ -35,3 +39,5 @@ class UpstreamOptions:
     sender: str = ""
     withholds: bool = False
     noise: Mapping[str, Noise] = field(default_factory=dict)
+    interval: int = MINUTE_MS
+    attributes: frozenset[str] = DEFAULT_ATTRIBUTES

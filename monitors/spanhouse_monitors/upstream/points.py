@@ -5,12 +5,13 @@ from __future__ import annotations
 import logging
 import re
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence, Set
 
 import orjson
 from spanhouse_query.interface.tenant_data import Reader
 from spanhouse_runtime.units import MINUTE_MS
 
+from spanhouse_monitors.upstream.grouping import DEFAULT_ATTRIBUTES
 from spanhouse_monitors.upstream.histogram import BUCKETS_PER_OCTAVE, KEY_OFFSET, Histogram
 from spanhouse_monitors.upstream.places import REGION, ZONE, Place
 from spanhouse_monitors.upstream.rollups import PREFIX, build_key
@@ -18,16 +19,11 @@ from spanhouse_monitors.upstream.source import IN_CHANGED_HOURS, MINUTE_OF_POINT
 
 logger = logging.getLogger("spanhouse")
 
-# Any other attribute could name a node, as a mount point or an address does. So can a location, by default.
-SENT_ATTRIBUTES = (
-    *("state", "status", "direction", "type", "mode", "phase", "check.name", "check.type", "cpu.mode"),
-    *("system.memory.state", "system.filesystem.state", "disk.io.direction", "network.io.direction"),
-    "process.executable.name",
-)
-
 # The points of these series are values of their own. samples.py reads the other kinds.
 IS_SUPPORTED = "(type = 'gauge' OR type = 'sum' AND (temporality = 'delta' OR NOT monotonic))"
 NODE = "cityHash64(coalesce(nullIf(attributes['host.name'], ''), attributes['service.instance.id']))"
+# Only added attributes are also read from resources, where each SDK has the default `process.executable.name`.
+RESOURCE_LABELS = "mapFilter((k, v) -> has({added:Array(String)}, k), attributes)"
 _METRICS = f"""
 SELECT metric, max({IS_SUPPORTED}) AS is_supported, max(type = 'summary') AS is_summary
 FROM metric_series
@@ -53,7 +49,8 @@ def _histograms_sql(of_points: str = "", of_series: str = "") -> str:
     # A point that is stored before its series is not among the inputs, so its minute is read again.
     return f"""
 SELECT
-    minute, metric, unit, region, zone, labels, sum(copies) AS inputs, groupUniqArray(resource_id) AS resource_ids,
+    minute, metric, unit, region, zone, labels, resource_labels,
+    sum(copies) AS inputs, groupUniqArray(resource_id) AS resource_ids,
     uniqExactIf(node, is_supported AND isFinite(amount) AS is_sent) AS nodes,
     arraySlice(groupUniqArrayIf(node, is_sent), 1, {{contributors:UInt64}}) AS node_ids,
     sumIf(amount, is_sent) AS total, minIf(amount, is_sent) AS smallest, maxIf(amount, is_sent) AS largest,
@@ -79,12 +76,12 @@ INNER JOIN
     SELECT
         id AS resource_id,
         toLowCardinality(attributes['{REGION}']) AS region, toLowCardinality(attributes['{ZONE}']) AS zone,
-        {NODE} AS node
+        {NODE} AS node, toLowCardinality(toJSONString({RESOURCE_LABELS})) AS resource_labels
     FROM resources
     WHERE tenant = {{tenant:String}}
     LIMIT 1 BY id
 ) AS r USING resource_id
-GROUP BY minute, metric, unit, region, zone, labels
+GROUP BY minute, metric, unit, region, zone, labels, resource_labels
 """
 
 
@@ -105,8 +102,13 @@ class PointSource:
     max_inputs = 1_000_000
 
     def __init__(
-        self, patterns: Iterable[str], excluded_metrics: Collection[str] = (), max_contributors: int = 1
+        self,
+        patterns: Iterable[str],
+        excluded_metrics: Collection[str] = (),
+        max_contributors: int = 1,
+        attributes: Set[str] = DEFAULT_ATTRIBUTES,
     ) -> None:
+        self._attributes = attributes
         self._max_contributors = max_contributors
         self._excluded_metrics = excluded_metrics
         self._pattern = compile_patterns(patterns)
@@ -144,7 +146,8 @@ class PointSource:
             sql,
             times,
             metrics=self._metrics,
-            sent=list(SENT_ATTRIBUTES),
+            sent=list(self._attributes),
+            added=list(self._attributes - DEFAULT_ATTRIBUTES),
             resources=list(resources),
             contributors=self._max_contributors,
         ):
@@ -154,7 +157,8 @@ class PointSource:
             if row["nodes"]:
                 reading.nodes[place] = max(reading.nodes[place], row["nodes"])
                 buckets = Counter(dict(zip(*row["buckets"], strict=True)))
-                key = build_key(row["metric"], row["unit"], orjson.loads(row["labels"]))
+                labels = orjson.loads(row["resource_labels"]) | orjson.loads(row["labels"])
+                key = build_key(row["metric"], row["unit"], labels)
                 reading.contributors[place, key].update(map(int, row["node_ids"]))
                 reading.histograms[place][key].add(Histogram(buckets, row["total"], row["smallest"], row["largest"]))
         return readings

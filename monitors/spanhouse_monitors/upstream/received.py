@@ -29,11 +29,12 @@ LIMIT 1 BY series
 """
 _COUNTS = f"SELECT {MINUTE_OF_POINT} AS minute, count() AS inputs {POINTS} AND {IN_CHANGED_HOURS} GROUP BY minute"
 _HISTOGRAMS = f"""
-SELECT minute, at, copies, point, metric, unit, attributes, sender, link, is_own
+SELECT minute, at, started_at, copies, point, metric, unit, attributes, sender, link, is_own
 FROM
 (
     SELECT
         series, {MINUTE_OF_POINT} AS minute, toUnixTimestamp64Milli(ts) AS at, count() AS copies,
+        toUnixTimestamp64Milli(min(started)) AS started_at,
         argMax((
             zero_count, (positive_offset, positive_counts), (negative_offset, negative_counts),
             ifNull(sum, 0), ifNull(min, -inf), ifNull(max, inf)
@@ -66,7 +67,7 @@ class ReceivedSource:
             reading.inputs += row["copies"]
             zeros, positive, negative, *statistics = row["point"]
             if not row["is_own"] and (buckets := build_buckets(zeros, positive, negative)):
-                origin = Origin(row["sender"], row["link"], row["at"])
+                origin = Origin(row["sender"], row["link"], row["at"], row["minute"] - row["started_at"])
                 key = build_key(row["metric"].removeprefix(PREFIX), row["unit"], row["attributes"], origin)
                 reading.histograms[None][key] = Histogram(buckets, *statistics)
         return readings

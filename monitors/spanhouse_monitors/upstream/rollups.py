@@ -17,11 +17,15 @@ SERVICE, SENDER, LINK = "spanhouse-upstream", "service.instance.id", "spanhouse.
 
 
 class Origin(NamedTuple):
-    """Who built a histogram. link: its page. at: time of the point, which differs between the revisions of a minute."""
+    """Who built a histogram. link: its page. at: time of the point, which differs between the revisions of a period.
+
+    length: of the period, in milliseconds.
+    """
 
     sender: str
     link: str
     at: int
+    length: int = MINUTE_MS
 
 
 class Key(NamedTuple):
@@ -76,7 +80,7 @@ def encode_rollups(rollups: Mapping[Key, Histogram], own: Origin) -> bytes:
             data = metrics.add(name=PREFIX + name, unit=unit).exponential_histogram
             data.aggregation_temporality = AGGREGATION_TEMPORALITY_DELTA
             for key in keys:
-                _fill_point(data.data_points.add(), key, rollups[key], (key.origin or own).at)
+                _fill_point(data.data_points.add(), key, rollups[key], key.origin or own)
     return request.SerializeToString()
 
 
@@ -87,7 +91,8 @@ def decode_rollups(bodies: Iterable[bytes], *, are_forwarded: bool) -> Rollups:
         _, sender, link = (attribute.value.string_value for attribute in resource_metrics.resource.attributes)
         for metric in resource_metrics.scope_metrics[0].metrics:
             for point in metric.exponential_histogram.data_points:
-                origin = Origin(sender, link, point.time_unix_nano // 1_000_000) if are_forwarded else None
+                start, at = point.start_time_unix_nano // 1_000_000, point.time_unix_nano // 1_000_000
+                origin = Origin(sender, link, at, end_of_minute(at) - start) if are_forwarded else None
                 attributes = tuple((attribute.key, attribute.value.string_value) for attribute in point.attributes)
                 positive, negative = ((side.offset, side.bucket_counts) for side in (point.positive, point.negative))
                 histogram = Histogram(
@@ -113,10 +118,11 @@ def _outermost_lists(request: ExportMetricsServiceRequest) -> tuple[Any, ...]:
     return request.resource_metrics, metrics, metrics[0].exponential_histogram.data_points
 
 
-def _fill_point(point: ExponentialHistogramDataPoint, key: Key, histogram: Histogram, at: int) -> None:
+def _fill_point(point: ExponentialHistogramDataPoint, key: Key, histogram: Histogram, origin: Origin) -> None:
     for name, text in key.attributes:
         point.attributes.add(key=name).value.string_value = text
-    point.start_time_unix_nano, point.time_unix_nano = (end_of_minute(at) - MINUTE_MS) * 1_000_000, at * 1_000_000
+    start = end_of_minute(origin.at) - origin.length
+    point.start_time_unix_nano, point.time_unix_nano = start * 1_000_000, origin.at * 1_000_000
     point.count, point.sum, point.min, point.max = histogram.count, histogram.sum, histogram.min, histogram.max
     point.scale, point.zero_count = SCALE, histogram.buckets[0]
     for sign, side in ((1, point.positive), (-1, point.negative)):

@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence, Set
 from typing import NamedTuple
 
 from anyio import to_thread
 from spanhouse_query.interface.tenant_data import Reader
 from spanhouse_runtime.units import MINUTE_MS
 
+from spanhouse_monitors.upstream.grouping import DEFAULT_ATTRIBUTES
 from spanhouse_monitors.upstream.increases import Increase, Row, compute_increase
 from spanhouse_monitors.upstream.places import REGION, ZONE, Place
-from spanhouse_monitors.upstream.points import NODE, SENT_ATTRIBUTES, compile_patterns
+from spanhouse_monitors.upstream.points import NODE, RESOURCE_LABELS, compile_patterns
 from spanhouse_monitors.upstream.rollups import PREFIX, Key, build_key
 from spanhouse_monitors.upstream.source import IN_CHANGED_HOURS, MINUTE_OF_POINT, TIME_RANGE, Reading
 
@@ -54,7 +55,10 @@ class SampleReader:
 
     max_inputs = 50_000
 
-    def __init__(self, kinds: str, patterns: Iterable[str], excluded_metrics: Collection[str]) -> None:
+    def __init__(
+        self, kinds: str, patterns: Iterable[str], excluded_metrics: Collection[str], attributes: Set[str]
+    ) -> None:
+        self._attributes = attributes
         self._series = f"{_RECENT_SERIES} AND {kinds}"
         self._pattern = compile_patterns(patterns)
         self._excluded_metrics = excluded_metrics
@@ -102,7 +106,7 @@ class SampleReader:
 
     async def _read_series(self, reader: Reader, metrics: Sequence[str], since: int) -> dict[int, Series]:
         sql = f"""
-        SELECT series, metric, unit, service, labels, region, zone, node
+        SELECT series, metric, unit, service, labels, resource_labels, region, zone, node
         FROM
         (
             SELECT series, metric, unit, service, resource_id,
@@ -111,16 +115,20 @@ class SampleReader:
         ) AS s
         INNER JOIN
         (
-            SELECT id AS resource_id, attributes['{REGION}'] AS region, attributes['{ZONE}'] AS zone, {NODE} AS node
+            SELECT id AS resource_id, attributes['{REGION}'] AS region, attributes['{ZONE}'] AS zone, {NODE} AS node,
+                {RESOURCE_LABELS} AS resource_labels
             FROM resources WHERE tenant = {{tenant:String}} LIMIT 1 BY id
         ) AS r USING resource_id"""
+        names = {"sent": list(self._attributes), "added": list(self._attributes - DEFAULT_ATTRIBUTES)}
         return {
             row["series"]: Series(
-                build_key(row["metric"], row["unit"], row["labels"] | {"service": row["service"]}),
+                build_key(
+                    row["metric"], row["unit"], row["resource_labels"] | row["labels"] | {"service": row["service"]}
+                ),
                 Place(row["region"], row["zone"]),
                 int(row["node"]),
             )
-            for row in await reader.rows(sql, metrics=metrics, since=since, sent=list(SENT_ATTRIBUTES))
+            for row in await reader.rows(sql, names, metrics=metrics, since=since)
         }
 
 
@@ -129,9 +137,9 @@ class DeltaHistogramSource(SampleReader):
 
     name = "histograms"
 
-    def __init__(self, patterns: Iterable[str], excluded_metrics: Collection[str]) -> None:
+    def __init__(self, patterns: Iterable[str], excluded_metrics: Collection[str], attributes: Set[str]) -> None:
         kinds = "type IN ('histogram', 'exponential_histogram') AND temporality = 'delta'"
-        super().__init__(kinds, patterns, excluded_metrics)
+        super().__init__(kinds, patterns, excluded_metrics, attributes)
 
     async def read(self, reader: Reader, minutes: Sequence[int]) -> Mapping[int, Reading]:
         samples = await self.read_samples(reader, minutes)

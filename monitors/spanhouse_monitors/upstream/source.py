@@ -29,7 +29,7 @@ IN_CHANGED_HOURS = """toStartOfHour(ts) IN (
 
 @dataclass(slots=True)
 class Reading:
-    """All that a source has for one minute.
+    """All that a source has for one minute or period.
 
     inputs: number of rows that were read, as `Source.count` counts them. nodes: number of nodes in each place.
     histograms: by the place that is to be added to their attributes; None to send them as they are.
@@ -45,6 +45,17 @@ class Reading:
     resources: set[int] = field(default_factory=set)
     is_addition: bool = False
     contributors: defaultdict[tuple[Place, Key], set[int]] = field(default_factory=lambda: defaultdict(set))
+
+    def add(self, other: Reading) -> None:
+        """Include another minute of the same period."""
+        self.inputs += other.inputs
+        self.nodes |= other.nodes
+        self.resources |= other.resources
+        for place, rollups in other.histograms.items():
+            for key, histogram in rollups.items():
+                self.histograms[place][key].add(histogram)
+        for group, nodes in other.contributors.items():
+            self.contributors[group] |= nodes
 
 
 class Source(Protocol):

@@ -1,10 +1,11 @@
-"""The leader's work for the upstream tier: it stores a revision for each minute that has changed, and sends it."""
+"""The leader's work for the upstream tier: it stores a revision for each period that has changed, and sends it."""
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from itertools import islice
 
 from anyio import to_thread
@@ -24,6 +25,7 @@ from spanhouse_monitors.upstream.received import ReceivedSource
 from spanhouse_monitors.upstream.revisions import revise
 from spanhouse_monitors.upstream.rollups import Origin, Rollups, encode_rollups, end_of_minute
 from spanhouse_monitors.upstream.samples import DeltaHistogramSource
+from spanhouse_monitors.upstream.schedule import Phase, Schedule
 from spanhouse_monitors.upstream.services import ServiceSource
 from spanhouse_monitors.upstream.source import Reading, Source
 
@@ -62,15 +64,15 @@ class Upstream:
         self._ledger = Ledger(pool, options.tenant)
         self._delivery = Delivery(self._ledger, options)
         self._received = ReceivedSource()
-        min_contributors = options.min_nodes if options.withholds else 1
-        self._points, self._coverage = PointSource(options.metrics, options.noise, min_contributors), Coverage()
+        self._points = PointSource(options.metrics, options.noise, options.min_nodes, options.attributes)
+        self._coverage = Coverage()
         self._sources: list[Source] = [
             self._received,
-            ServiceSource(options.metrics, min_contributors),
+            ServiceSource(options.metrics, options.min_nodes if options.withholds else 1),
             self._points,
-            DeltaHistogramSource(options.metrics, options.noise),
+            DeltaHistogramSource(options.metrics, options.noise, options.attributes),
         ]
-        self._cumulative = CumulativeSource(options.metrics, options.noise)
+        self._cumulative = CumulativeSource(options.metrics, options.noise, options.attributes)
         self._noisy_totals = None
         if options.noise:
             from spanhouse_monitors.upstream.noise import NoisyTotals  # OpenDP is optional
@@ -112,6 +114,10 @@ class Upstream:
         first = (self._term[1] if self._term else until + 1) if self._epoch else min(head.first_minute or until, until)
         is_thorough = not self._checked or now - _INSERT_MARGIN - self._checked >= _RECENT
         since = max(until - (_MAX_LATENESS if is_thorough else _RECENT), end_of_minute(reader.points_start))
+        self._update_schedule(head, until)
+        since = head.schedule.find_period(since + MINUTE_MS).start
+        # The fleet and the noise ignore the interval: upstream tiers expect a state every minute, and the budget of
+        # noise is for a minute.
         if first <= until and not await self._ledger.read_revisions(SNAPSHOTS, [until]):
             rollups = await self._snapshot(reader, self._options.min_nodes)
             if self._noisy_totals:
@@ -125,10 +131,11 @@ class Upstream:
         covered = await self._ledger.read_inputs(min((min(own) for own in counts.values() if own), default=until))
         is_complete = True
         for source, own in counts.items():
+            schedule = self._choose_schedule(head, source.name)
             # Received histograms count once, whoever forwards them. And they may have reached only this member.
             changed = {
                 minute: count
-                for minute, count in own.items()
+                for minute, count in schedule.add_up(own, until).items()
                 if count > covered.get((source.name, minute), 0)
                 and (minute >= first or (source.name, minute) in covered or source is self._received)
             }
@@ -137,7 +144,7 @@ class Upstream:
             batches = _split(changed, source.max_inputs)
             for minutes in islice(batches, _MAX_BATCHES):
                 sent = [minute for minute in minutes if (source.name, minute) in covered]
-                readings = await source.read(reader, minutes)
+                readings = await _read_periods(partial(source.read, reader), schedule, minutes, own, source.max_inputs)
                 await self._store_batch(
                     head, source.name, readings, await self._ledger.read_revisions(source.name, sent)
                 )
@@ -146,15 +153,30 @@ class Upstream:
         if is_thorough and is_complete:
             self._checked = now - _INSERT_MARGIN
 
+    def _update_schedule(self, head: Head, until: int) -> None:
+        """Apply the options to the time after the last period that was sent."""
+        phase = head.schedule.phases[-1]
+        # The former primary may have had another interval, so no period reaches back before the term.
+        term_start = self._term[1] - MINUTE_MS if self._term else 0
+        splits_period = term_start > phase.start and term_start % phase.interval != 0
+        if splits_period or (phase.interval, phase.attributes) != (self._options.interval, self._options.attributes):
+            start = max(phase.start, head.last_period, term_start)
+            phase = Phase(start, self._options.interval, self._options.attributes)
+            head.schedule = head.schedule.continue_with(phase, oldest=until - _MAX_LATENESS)
+
+    def _choose_schedule(self, head: Head, source: str) -> Schedule:
+        """Return the schedule of a source. Received histograms keep their time, and do not wait for a period."""
+        return Schedule() if source == self._received.name else head.schedule
+
     async def _add_increases(self, reader: Reader, head: Head, first: int, until: int) -> bool:
         """Store what cumulative series have added from the minute `first` on. Return whether no minute has to wait."""
-        source, start = self._cumulative, first - MINUTE_MS
+        source, start = self._cumulative, head.schedule.find_period(first).start
         if not (counts := await source.count(reader, start, until, head.checked)):
             return True
         covered = await self._ledger.read_inputs(min(counts))
         changed = {
             minute: count
-            for minute, count in counts.items()
+            for minute, count in head.schedule.add_up(counts, until).items()
             if minute >= first and count > covered.get((source.name, minute), 0)
         }
         batches = _split(changed, source.max_inputs, newest_first=False)
@@ -163,7 +185,8 @@ class Upstream:
             # After the clock was set back, a series continues from its next point.
             positions = Positions({series: at if at <= until else start for series, at in times.items()}, start)
             earlier = await self._ledger.read_revisions(source.name, minutes)
-            readings = await source.advance(reader, minutes, positions)
+            advance = partial(source.advance, reader, positions=positions)
+            readings = await _read_periods(advance, head.schedule, minutes, counts, source.max_inputs)
             for minute, reading in readings.items():
                 if earlier[minute]:
                     reading.is_addition, reading.inputs = True, reading.inputs - earlier[minute][-1].inputs
@@ -178,13 +201,14 @@ class Upstream:
         minutes = sorted((minute for minute in changed if minute in self._coverage), reverse=True)
         if not minutes:
             return True
-        resources = await self._points.list_resources(reader, minutes[-1])
+        resources = await self._points.list_resources(reader, head.schedule.find_period(minutes[-1]).minutes[0])
         batches = _split(dict.fromkeys(minutes, 0), 0)
         for batch in islice(batches, _MAX_BATCHES):
             earlier = await self._ledger.read_revisions(self._points.name, batch)
             readings: dict[int, Reading] = {}
             for missing, group in self._coverage.find_missing(resources, (own[-1] for own in earlier.values())).items():
-                readings |= await self._points.read(reader, group, missing)
+                read = partial(self._points.read, reader, resources=missing)
+                readings |= await _read_periods(read, head.schedule, group, {}, 0)
             for revision in await self._store_batch(head, self._points.name, readings, earlier):
                 if revision.inputs >= changed[revision.minute]:
                     del changed[revision.minute]
@@ -203,9 +227,12 @@ class Upstream:
         earlier: Mapping[int, Sequence[Revision]],
         *other_rows: Revision,
     ) -> list[Revision]:
+        find_period = self._choose_schedule(head, source).find_period
         revisions = [
-            await to_thread.run_sync(revise, source, minute, reading, earlier[minute], head.sender, self._options)
-            for minute, reading in readings.items()
+            await to_thread.run_sync(
+                revise, source, find_period(end), reading, earlier[end], head.sender, self._options
+            )
+            for end, reading in readings.items()
         ]
         if revisions:
             await self._ledger.append(head, [*revisions, *other_rows])
@@ -214,6 +241,23 @@ class Upstream:
             for revision in revisions:
                 self._coverage.record(revision, readings[revision.minute])
         return revisions
+
+
+async def _read_periods(
+    read: Callable[[list[int]], Awaitable[Mapping[int, Reading]]],
+    schedule: Schedule,
+    ends: Iterable[int],
+    counts: Mapping[int, int],
+    max_inputs: int,
+) -> dict[int, Reading]:
+    """Read the minutes of some periods, oldest first, and add them up. counts: number of inputs by minute."""
+    minutes = {minute: counts.get(minute, 0) for end in ends for minute in schedule.find_period(end).minutes}
+    readings: dict[int, Reading] = {}
+    for batch in _split(minutes, max_inputs, newest_first=False):
+        for minute, reading in (await read(batch)).items():
+            if (total := readings.setdefault(schedule.find_period(minute).end, reading)) is not reading:
+                total.add(reading)
+    return readings
 
 
 def _split(counts: Mapping[int, int], max_inputs: int, *, newest_first: bool = True) -> Iterator[list[int]]:

@@ -266,6 +266,32 @@ def _parse_noise(text: str) -> tuple[tuple[str, float, float], ...]:
     return tuple(rules.values())
 
 
+def _parse_period(text: str) -> float:
+    if (seconds := parse_duration_s(text)) / 60 not in (1, 2, 3, 4, 5, 6, 10, 12, 15):
+        raise ValueError("not a period")
+    return seconds
+
+
+def _parse_grouping(text: str) -> tuple[str, ...]:
+    names = tuple(text.replace(",", " ").split())
+    if not names or "*" in text or "service" in names:
+        raise ValueError("not names of attributes")
+    return names
+
+
+PERIOD = OptionType(
+    "DURATION",
+    "1m, 2m, 3m, 4m, 5m, 6m, 10m, 12m or 15m, because periods are whole minutes that divide an hour",
+    _parse_period,
+    format_duration_s,
+)
+GROUPING = OptionType(
+    "NAMES",
+    "exact names of attributes separated by commas or spaces, such as default,queue.name; default stands for the"
+    " built-in list, and the service is service.name",
+    _parse_grouping,
+    ",".join,
+)
 NOISE = OptionType(
     "RULES",
     "METRIC=EPSILON:MAX separated by commas, such as orders.placed=1:20. EPSILON is from 0.001 to 100, and MAX above 0."

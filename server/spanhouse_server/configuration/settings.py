@@ -504,7 +504,7 @@ class Settings:
     upstream: tuple[str, ...] = MONITORS.option(
         types.HTTP_URLS,
         (),
-        "Collectors of the upstream tier, which get histograms every minute. The first that accepts is used.",
+        "Collectors of the upstream tier, which get histograms. The first that accepts is used.",
     )
     upstream_key_file: Path | None = MONITORS.option(types.READABLE_FILE, None, "File with the API key for `upstream`.")
     upstream_tenant: str = MONITORS.option(types.TENANT, "default", "Tenant whose data is sent upstream.")
@@ -512,6 +512,12 @@ class Settings:
         types.METRIC_PATTERNS,
         ("system.*", "check.*", "spanhouse.agent.*", "service.*"),
         "Metrics to send upstream. `service.duration` and `service.errors` are computed from spans.",
+    )
+    upstream_interval: float = MONITORS.option(
+        types.PERIOD, 60.0, "Time that a histogram covers. The state of the fleet and noise are sent every minute."
+    )
+    upstream_group_by: tuple[str, ...] = MONITORS.option(
+        types.GROUPING, ("default",), "Attributes by which metrics are sent upstream, besides region and zone."
     )
     upstream_min_nodes: int = MONITORS.option(
         types.count(1), 5, "Zones and regions with fewer hosts are sent upstream as part of the next larger group."

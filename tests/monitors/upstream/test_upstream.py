@@ -69,8 +69,8 @@ async def test_zone_stays_in_its_region_when_late_nodes_make_it_large_enough(reg
 
 @pytest.mark.slow
 async def test_late_node_is_read_without_the_points_of_the_others(region, top, to_top, monkeypatch):
-    async def read(*arguments, original=PointSource.read):
-        readings = await original(*arguments)
+    async def read(*arguments, original=PointSource.read, **options):
+        readings = await original(*arguments, **options)
         inputs.extend(reading.inputs for reading in readings.values())
         return readings
 
