@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
 from datetime import datetime, timedelta
 from http.client import HTTPResponse
 from itertools import zip_longest
+from time import sleep
 from typing import TYPE_CHECKING, Any
 from urllib.error import HTTPError
 from urllib.parse import quote, urlencode, urlsplit
@@ -20,6 +21,8 @@ if TYPE_CHECKING:
     import pandas
 
 _MAX_PAGE_SIZE = 1000
+_KEEP_ALIVE_SECONDS = 15.0  # for how long the server can be silent in a stream
+_RECONNECT_SECONDS = 1.0
 _TOKEN = re.compile(r"[!-~]*")
 
 
@@ -81,22 +84,8 @@ class Spanhouse:
 
     def get(self, path: str, **parameters: Any) -> Any:
         """Return the JSON of an API path such as `/api/v1/status`. Raises ApiError for an error response."""
-        query = [
-            (name.rstrip("_"), _format(item))
-            for name, value in parameters.items()
-            for item in (value if isinstance(value, list | tuple | set | frozenset) else [value])
-            if item is not None
-        ]
-        request = Request(f"{self._url}{path}?{urlencode(query)}", headers=self._headers)  # noqa: S310
-        if self._token:
-            request.add_unredirected_header("Authorization", f"Bearer {self._token}")
-        send = self._opener.open if self._opener else urlopen
-        try:
-            with send(request, timeout=self._timeout) as response:
-                return json.load(response)
-        except HTTPError as error:
-            with error:
-                raise ApiError(error.code, _parse_problem(error)) from None
+        with self._open(path, parameters, self._timeout) as response:
+            return json.load(response)
 
     def services(self, **parameters: Any) -> Rows:
         """Return the services with their numbers of requests and errors, and their latency."""
@@ -160,6 +149,46 @@ class Spanhouse:
         explanation: dict[str, Any] = self.get("/api/v1/explain", **parameters)
         return explanation
 
+    def subscribe(
+        self, query: str, *, on_error: Callable[[ApiError], object] | None = None, **parameters: Any
+    ) -> Generator[Rows, None, None]:
+        """Generate the series of a PromQL query at each `interval`. Their `meta` has `warnings` and `infos`.
+
+        on_error: gets the error of a later evaluation, and the subscription continues. By default the error is raised.
+        Without `lasting`, this connects again when the server ends the stream.
+        """
+        while True:
+            timeout = self._timeout + _KEEP_ALIVE_SECONDS
+            with self._open("/api/v1/metrics/stream", {"query": query, **parameters}, timeout) as response:
+                for name, content in _read_events(response):
+                    if name == "result":
+                        yield _series_rows(content)
+                    elif name == "error" and on_error:
+                        on_error(ApiError(content["status"], content))
+                    elif name == "error":
+                        raise ApiError(content["status"], content)
+            if parameters.get("lasting") is not None:
+                return
+            sleep(_RECONNECT_SECONDS)
+
+    def _open(self, path: str, parameters: Mapping[str, Any], timeout: float) -> HTTPResponse:
+        query = [
+            (name.rstrip("_"), _format(item))
+            for name, value in parameters.items()
+            for item in (value if isinstance(value, list | tuple | set | frozenset) else [value])
+            if item is not None
+        ]
+        request = Request(f"{self._url}{path}?{urlencode(query)}", headers=self._headers)  # noqa: S310
+        if self._token:
+            request.add_unredirected_header("Authorization", f"Bearer {self._token}")
+        send = self._opener.open if self._opener else urlopen
+        try:
+            response: HTTPResponse = send(request, timeout=timeout)
+        except HTTPError as error:
+            with error:
+                raise ApiError(error.code, _parse_problem(error)) from None
+        return response
+
     def _get_rows(self, path: str, name: str, parameters: Mapping[str, Any]) -> Rows:
         response = self.get(path, **parameters)
         return Rows(response[name], response["meta"])
@@ -179,6 +208,23 @@ class Spanhouse:
             limit, cursor = limit - len(page[name]), page["cursor"]
             if limit <= 0 or cursor is None:
                 return
+
+
+def _read_events(response: HTTPResponse) -> Iterator[tuple[str, Any]]:
+    """Generate the name and the JSON of each server-sent event, except for one that is cut off."""
+    name = ""
+    for line in response:
+        if line.startswith(b"event:"):
+            name = line.removeprefix(b"event:").strip().decode()
+        elif line.startswith(b"data:") and line.endswith(b"\n"):
+            yield name, json.loads(line.removeprefix(b"data:"))
+
+
+def _series_rows(response: Mapping[str, Any]) -> Rows:
+    """Convert a response of Prometheus' API. A scalar or a string becomes a series without labels."""
+    result, result_type = response["data"]["result"], response["data"]["resultType"]
+    series = result if result_type in ("vector", "matrix") else [{"metric": {}, "value": result}]
+    return Rows(series, {name: response.get(name, []) for name in ("warnings", "infos")})
 
 
 def _analysis_rows(response: Mapping[str, Any]) -> Iterator[dict[str, Any]]:

@@ -26,6 +26,7 @@ from spanhouse_query.access import provider
 from spanhouse_query.alerts_source import AlertsSource
 from spanhouse_query.analyze import endpoints as analyze
 from spanhouse_query.compat import jaeger, loki, prometheus, tempo
+from spanhouse_query.compat.prometheus import subscriptions
 from spanhouse_query.config import QueryConfig
 from spanhouse_query.dashboards import http_api as dashboards
 from spanhouse_query.dashboards import saved_views
@@ -39,6 +40,7 @@ from spanhouse_query.explain import endpoints as explain
 from spanhouse_query.http_api import openapi
 from spanhouse_query.http_api.adapter import EndpointAdapter
 from spanhouse_query.http_api.endpoint import Endpoint, bind
+from spanhouse_query.http_api.event_stream import StopsWithin, runs_on
 from spanhouse_query.http_api.middleware import DisconnectMiddleware, ResponseHeadersMiddleware
 from spanhouse_query.http_api.operations import Operations
 from spanhouse_query.http_api.problems import handle_http_exception
@@ -56,7 +58,7 @@ from spanhouse_query.services import endpoints as services
 from spanhouse_query.topology import endpoints as topology
 from spanhouse_query.traces import endpoints as traces
 from spanhouse_query.web import link_templates, plain_page, stream
-from spanhouse_query.web.stream import CountInserts, StopsWithin, runs_on
+from spanhouse_query.web.stream import CountInserts
 from spanhouse_query.web.web_page import web_page_routes, with_not_found_page
 
 _DEFAULT = QueryConfig()
@@ -140,6 +142,7 @@ def _add_features(
     operations.add(important_traces.ENDPOINTS)
     operations.add(bind(status.ENDPOINTS, process))
     operations.add(bind(stream.ENDPOINTS, stream.FreshnessCache(store, count_inserts), process.alerts, stops_within))
+    operations.add(bind(subscriptions.ENDPOINTS, subscriptions.Subscriptions(operations, stops_within)))
     operations.add(bind(openapi.ENDPOINTS, openapi.OpenApi(operations)))
     operations.add([*prometheus.ENDPOINTS, *jaeger.ENDPOINTS, *tempo.ENDPOINTS, *loki.ENDPOINTS])
     if access.config.provider is not None:

@@ -89,6 +89,8 @@ def test_user_signs_in_at_the_provider_and_has_the_roles_of_the_groups(site, bro
     assert statuses == [200, 403]
     with browser.stream("GET", "/api/v1/stream?tenant=shop") as stream:
         assert (stream.status_code, bool(next(stream.iter_bytes()))) == (200, True)
+    with browser.stream("GET", "/api/v1/metrics/stream?tenant=shop&query=1&interval=1h") as stream:
+        assert next(stream.iter_lines()) == "event: result"
     assert browser.post("/api/v1/sign-out", json={}, headers={"Origin": "https://localhost"}).status_code == 403
     assert browser.post("/api/v1/sign-out", json={}, headers={"Origin": site.url}).status_code == 204
     assert browser.get("/api/v1/me").json()["method"] == "anonymous"

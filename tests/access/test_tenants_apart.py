@@ -39,6 +39,7 @@ TIMES = {"query.start_time_min": "2020-01-01T00:00:00Z", "query.start_time_max":
 # What the required parameters alone do not cover.
 PARAMETERS = {
     "/api/v1/stream": {"lasting": "1ms"},
+    "/api/v1/metrics/stream": {"query": "last_over_time(stock[1d])", "lasting": "1ms"},
     "/api/v1/databases/{name}": {"name": "postgresql:shop"},
     "/api/v1/queues/{name}": {"name": "orders"},
     "/api/v1/metrics/query": {"group_by": "owner", "aggregation": "max"},
@@ -64,7 +65,8 @@ PARAMETERS = {
 # Responses that must contain data, so that the test cannot pass with empty ones.
 WITH_MARKS = {
     *(f"/api/v1/{path}" for path in ("services", "service-map", "statements", "queues", "traces", "traces/{trace_id}")),
-    *(f"/api/v1/{path}" for path in ("metrics/query_range", "dashboards", "views", "users", "audit")),
+    *(f"/api/v1/{path}" for path in ("metrics/query_range", "metrics/stream")),
+    *(f"/api/v1/{path}" for path in ("dashboards", "views", "users", "audit")),
     *("/prometheus/api/v1/query", "/alertmanager/api/v2/silences", "/api/services"),
     *(f"/loki/api/v1/{path}" for path in ("query_range", "query", "label/{name}/values")),
     *(f"/loki/api/v1/{path}" for path in ("index/volume", "detected_field/{name}/values", "patterns")),

@@ -126,7 +126,7 @@ def test_failed_expectation_shows_actual_data(spanhouse, trace_id):
 @pytest.mark.slow
 def test_documented_examples_run(running, shop, trace_id, capsys):
     examples = re.findall(r"```python\n(.*?)```", GUIDE.read_text("utf-8"), re.DOTALL)
-    assert len(examples) == 3
+    assert len(examples) == 4
     for example in examples:
         code = example.replace("127.0.0.1:8080", running.addresses["http"]).replace("http://127.0.0.1:8000/", shop)
         names = {}
@@ -164,3 +164,12 @@ def test_failed_start_raises_error_with_log():
         temporary_spanhouse("--no-such-flag"),
     ):
         pass
+
+
+@pytest.mark.slow
+def test_subscription_has_series_and_warnings_and_ends_after_lasting(spanhouse):
+    (scalar,) = spanhouse.subscribe("1 + 1", interval=timedelta(hours=1), lasting="1ms")
+    (vector,) = spanhouse.subscribe("quantile(2, vector(1))", lasting="1ms")
+
+    assert (scalar[0]["metric"], scalar[0]["value"][1], scalar.meta["warnings"]) == ({}, "2", [])
+    assert "between 0 and 1" in vector.meta["warnings"][0]

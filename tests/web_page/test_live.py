@@ -34,3 +34,16 @@ def test_ten_tabs_work_at_once(session: BrowserSession) -> None:
     for tab in tabs:
         expect(tab.get_by_text("Connected")).to_be_visible()
         expect(tab.get_by_text("ready", exact=True)).to_be_visible()
+
+
+def test_event_source_gets_each_result_of_a_subscription(session):
+    times = session.open().evaluate("""() => new Promise((resolve) => {
+        const source = new EventSource("/api/v1/metrics/stream?query=time()&interval=1s"), times = [];
+        source.addEventListener("result", (event) => {
+            if (times.push(JSON.parse(event.data).data.result[0]) < 2) return;
+            source.close();
+            resolve(times);
+        });
+    })""")
+
+    assert times[0] < times[1]

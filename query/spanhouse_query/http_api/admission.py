@@ -88,7 +88,9 @@ class Admission:
             return False
         except StoreError:
             return True
-        return self.access.authorization.allows(identity, Action.READ, self.tenant)
+        # Streams with the same token or session share this check, so other credentials of this request must not count.
+        has_same_token = identity.token_hash == self.identity.token_hash
+        return has_same_token and self.access.authorization.allows(identity, Action.READ, self.tenant)
 
 
 async def admit(access: AccessControl, call: Call, permission: Permission) -> Admission:

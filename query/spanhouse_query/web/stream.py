@@ -4,33 +4,34 @@ from __future__ import annotations
 
 import time
 from collections import OrderedDict
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncGenerator, Callable
 from contextlib import suppress
 from typing import NamedTuple
 
 import anyio
 import orjson
-from pydantic import Field
 from spanhouse_access.roles import Action
 from spanhouse_storage import Store, StoreError
-from starlette.responses import Response, StreamingResponse
-from starlette.types import Send
+from starlette.responses import Response
 
 from spanhouse_query.alerts_source import AlertsSource
-from spanhouse_query.http_api.admission import Admission
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
-from spanhouse_query.http_api.parameters import Duration, LinkParameters
+from spanhouse_query.http_api.event_stream import (
+    KEEP_ALIVE,
+    KEEP_ALIVE_SECONDS,
+    MEDIA_TYPES,
+    EventStream,
+    StopsWithin,
+    StreamParameters,
+    format_event,
+)
 from spanhouse_query.store_access.damage import summarize_damage
 
-# Waits for some seconds, and returns whether the service is stopping.
-StopsWithin = Callable[[float], Awaitable[bool]]
 # Returns a number that changes with each insert. It exists if only this process inserts.
 CountInserts = Callable[[], int]
 Freshness = dict[str, str | None]
 
 _INTERVAL = 1.0
-# Proxies close connections that are silent for a minute, or for less.
-_KEEP_ALIVE = 15.0
 _MAX_TENANTS = 1000
 _NEWEST = """
 SELECT
@@ -46,44 +47,6 @@ _FIRST_ARRIVAL = """(SELECT toUnixTimestamp64Milli(min(first_seen)) FROM (
 # Live tail follows this time. The bound lets an index skip all older rows.
 _LOGS_STORED = """(SELECT toUnixTimestamp64Milli(max(stored)) FROM log_arrivals
     WHERE tenant = {tenant:String} AND stored >= fromUnixTimestamp64Milli({logs:Int64}, 'UTC'))"""
-_HEADERS = {"Cache-Control": "no-store", "X-Accel-Buffering": "no"}
-
-
-class StreamParameters(LinkParameters):
-    lasting: Duration = Field(
-        "1h",
-        validate_default=True,
-        description="Duration of the stream, at most a day. An EventSource then reconnects by itself.",
-    )
-
-
-class _RevocableStream(StreamingResponse):
-    """Stream that ends when its client may not read any more, also while the next event waits for a query."""
-
-    def __init__(self, events: AsyncIterator[bytes], admission: Admission) -> None:
-        super().__init__(events, media_type="text/event-stream", headers=_HEADERS)
-        self._admission = admission
-
-    async def stream_response(self, send: Send) -> None:
-        sending = anyio.CancelScope()
-        async with anyio.create_task_group() as tasks:
-            tasks.start_soon(self._cancel_when_revoked, sending)
-            with sending:
-                await super().stream_response(send)
-            tasks.cancel_scope.cancel()
-        if sending.cancelled_caught:
-            await send({"type": "http.response.body", "body": b""})
-
-    async def _cancel_when_revoked(self, sending: anyio.CancelScope) -> None:
-        while await self._admission.may_still_read():  # noqa: ASYNC110 - other processes revoke through the store
-            await anyio.sleep(_INTERVAL)
-        sending.cancel()
-
-
-async def runs_on(seconds: float) -> bool:
-    """Wait for some seconds, and return False, which means that the service is not stopping."""
-    await anyio.sleep(seconds)
-    return False
 
 
 class _Entry(NamedTuple):
@@ -141,16 +104,13 @@ async def stream(
     context: RequestContext,
     parameters: StreamParameters,
 ) -> Response:
-    seconds = min(parameters.lasting / 1e9, 86_400)
-    events = _events(freshness, alerts, context.reader.tenant, stops_within, time.monotonic() + seconds)
-    if context.admission and context.access.config.is_required:
-        return _RevocableStream(events, context.admission)
-    return StreamingResponse(events, media_type="text/event-stream", headers=_HEADERS)
+    events = _events(freshness, alerts, context.reader.tenant, stops_within, parameters.deadline())
+    return EventStream(events, context.admission)
 
 
 async def _events(
     freshness: FreshnessCache, alerts: AlertsSource | None, tenant: str, stops_within: StopsWithin, end: float
-) -> AsyncIterator[bytes]:
+) -> AsyncGenerator[bytes, None]:
     """Generate an event at once and after each change. Comments keep the connection alive."""
     last_content, last_sent = b"", time.monotonic()
     arrivals: Freshness = {"spans": None, "metrics": None, "logs": None, "first": None}
@@ -159,8 +119,8 @@ async def _events(
             arrivals = await freshness.get(tenant)
         content = orjson.dumps({**arrivals, "alerts": alerts.revision(tenant) if alerts else None})
         is_new = content != last_content
-        if is_new or time.monotonic() - last_sent >= _KEEP_ALIVE:
-            yield b"event: changed\ndata: " + content + b"\n\n" if is_new else b": nothing new\n\n"
+        if is_new or time.monotonic() - last_sent >= KEEP_ALIVE_SECONDS:
+            yield format_event("changed", content) if is_new else KEEP_ALIVE
             last_content, last_sent = content, time.monotonic()
         remaining = end - time.monotonic()
         if remaining <= 0 or await stops_within(min(_INTERVAL, remaining)):
@@ -173,7 +133,7 @@ ENDPOINTS = [
         stream,
         "Notifications of new data and of changes in alerting, as server-sent events",
         Action.READ,
-        media_types={"text/event-stream": {"type": "string"}},
+        media_types=MEDIA_TYPES,
         is_query=False,
         signals=(),
     ),

@@ -53,7 +53,7 @@ REQUIRED = {
     "/api/v1/service-map/operations": {"server": "web"},
 }
 # Parameters that end a response which otherwise lasts for an hour.
-SHORT = {"/api/v1/stream": {"lasting": "1ms"}}
+SHORT = {"/api/v1/stream": {"lasting": "1ms"}, "/api/v1/metrics/stream": {"query": "1", "lasting": "1ms"}}
 
 
 @pytest.fixture(scope="module")
@@ -87,7 +87,7 @@ def fill(path):
 
 
 def required_parameters(path):
-    is_metric_query = path.startswith("/api/v1/metrics/") and "{" not in path
+    is_metric_query = path.startswith("/api/v1/metrics/") and "{" not in path and path not in SHORT
     return {"metric": "queue.size"} if is_metric_query else REQUIRED.get(path, {})
 
 

@@ -16,7 +16,7 @@ _NOT_COMPARED = {
     *("/metrics", "/api/v1/status", "/api/v1/me", "/api/v1/fleet", "/api/v1/stream", "/api/v1/logs/tail"),
     *("/api/v1/errors/first", "/api/v1/important-traces", "/api/v1/weekly-report", "/api/v1/slos"),
     *("/api/v1/insights", "/api/v1/insights/overview", "/api/v1/incidents", "/api/v1/notifications"),
-    *("/api/v1/alerts", "/api/v1/alerts/rules", "/api/v1/alerts/summary"),
+    *("/api/v1/alerts", "/api/v1/alerts/rules", "/api/v1/alerts/summary", "/api/v1/metrics/stream"),
 }
 _DEFAULT_TIMES = {"from": HOUR_NS, "to": 0, "start": HOUR_NS, "end": 0, "time": 0}
 

@@ -83,10 +83,11 @@ def _endpoint(method_and_path: str, handler: Callable[..., Awaitable[Any]], summ
 _probe = partial(
     prometheus_endpoint, prefix="/prometheus/-", media_types={"text/plain": {"type": "string"}}, signals=()
 )
+INSTANT_QUERY = _endpoint("GET,POST /query", queries.query, "PromQL at one time")
 ENDPOINTS = [
     _probe("GET /healthy", prometheus_healthy, "Whether the API of Prometheus answers"),
     _probe("GET /ready", prometheus_ready, "Whether the store answers queries"),
-    _endpoint("GET,POST /query", queries.query, "PromQL at one time"),
+    INSTANT_QUERY,
     _endpoint("GET,POST /query_range", queries.query_range, "PromQL over a range"),
     _endpoint("GET,POST /query_exemplars", discovery.exemplars, "Exemplars of the series in an expression"),
     _endpoint("GET,POST /series", discovery.series, "Series of selectors"),

@@ -1,0 +1,85 @@
+"""Responses with server-sent events, which last until their client leaves or may not read any more."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import AsyncGenerator, Awaitable, Callable
+from contextlib import aclosing
+from dataclasses import replace
+
+import anyio
+from pydantic import Field
+from starlette.responses import StreamingResponse
+from starlette.types import Send
+
+from spanhouse_query.http_api.admission import Admission
+from spanhouse_query.http_api.parameters import Duration, LinkParameters
+from spanhouse_query.http_api.shared_work import SharedWork
+
+# Waits for some seconds, and returns whether the service is stopping.
+StopsWithin = Callable[[float], Awaitable[bool]]
+
+MEDIA_TYPES = {"text/event-stream": {"type": "string"}}
+# Proxies close connections that are silent for a minute, or for less.
+KEEP_ALIVE_SECONDS = 15.0
+KEEP_ALIVE = b": nothing new\n\n"
+_CHECK_SECONDS = 1.0
+_HEADERS = {"Cache-Control": "no-store", "X-Accel-Buffering": "no"}
+
+# Streams with the same credentials share their check, which would otherwise cost more than their events.
+_checks: SharedWork[asyncio.Task[None]] = SharedWork()
+
+
+class StreamParameters(LinkParameters):
+    lasting: Duration = Field(
+        "1h",
+        validate_default=True,
+        description="Duration of the stream, at most a day. An EventSource then reconnects by itself.",
+    )
+
+    def deadline(self) -> float:
+        """Return the end of a stream that begins now, by the monotonic clock."""
+        return time.monotonic() + min(self.lasting / 1e9, 86_400)
+
+
+class EventStream(StreamingResponse):
+    """Stream that ends when its client may not read any more, also while the next event waits for a query."""
+
+    def __init__(self, events: AsyncGenerator[bytes, None], admission: Admission | None) -> None:
+        super().__init__(events, media_type="text/event-stream", headers=_HEADERS)
+        self._events = events
+        self._admission = admission
+
+    async def stream_response(self, send: Send) -> None:
+        sending = anyio.CancelScope()
+        async with aclosing(self._events), anyio.create_task_group() as tasks:
+            if self._admission and self._admission.access.config.is_required:
+                tasks.start_soon(_cancel_when_revoked, self._admission, sending)
+            with sending:
+                await super().stream_response(send)
+            tasks.cancel_scope.cancel()
+        if sending.cancelled_caught:
+            await send({"type": "http.response.body", "body": b""})
+
+
+def format_event(name: str, json: bytes | memoryview) -> bytes:
+    return b"event: %b\ndata: %b\n\n" % (name.encode(), bytes(json))
+
+
+async def runs_on(seconds: float) -> bool:
+    """Wait for some seconds, and return False, which means that the service is not stopping."""
+    await anyio.sleep(seconds)
+    return False
+
+
+async def _cancel_when_revoked(admission: Admission, sending: anyio.CancelScope) -> None:
+    key = (id(admission.access), replace(admission.identity, address=""), admission.tenant)
+    with _checks.join(key, lambda: asyncio.create_task(_wait_until_revoked(admission))) as check:
+        await asyncio.shield(check)
+    sending.cancel()
+
+
+async def _wait_until_revoked(admission: Admission) -> None:
+    while await admission.may_still_read():  # noqa: ASYNC110 - other processes revoke through the store
+        await anyio.sleep(_CHECK_SECONDS)

@@ -1,0 +1,35 @@
+"""Background work that runs once for all requests that need it, and only as long as one does."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Hashable, Iterator
+from contextlib import contextmanager
+from typing import Generic, Protocol, TypeVar
+
+
+class Cancellable(Protocol):
+    def cancel(self) -> object: ...
+
+
+Work = TypeVar("Work", bound=Cancellable)
+
+
+class SharedWork(Generic[Work]):
+    def __init__(self) -> None:
+        self._running: dict[Hashable, Work] = {}
+        self._users: Counter[Hashable] = Counter()
+
+    @contextmanager
+    def join(self, key: Hashable, start: Callable[[], Work]) -> Iterator[Work]:
+        """Provide the work with a key. Its first user starts it, and its last one cancels it."""
+        if key not in self._running:
+            self._running[key] = start()
+        self._users[key] += 1
+        try:
+            yield self._running[key]
+        finally:
+            self._users[key] -= 1
+            if not self._users[key]:
+                del self._users[key]
+                self._running.pop(key).cancel()
