@@ -6,7 +6,7 @@ import hashlib
 import json
 import re
 import secrets
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, fields, replace
 from functools import partial
 from typing import Any, Literal, TypeAlias
@@ -72,7 +72,7 @@ _TOKENS = f"""
 SELECT hash, {_COLUMNS} FROM access_tokens AS t {{where}} GROUP BY hash HAVING kind != '' {{having}}
 ORDER BY name, created_at
 """
-_BY_HASH = _TOKENS.format(where="WHERE hash = {hash:String}", having="")
+_BY_HASH = _TOKENS.format(where="WHERE hash IN {hashes:Array(String)}", having="")
 _BY_KIND = _TOKENS.format(
     where="",
     having="""AND kind IN {kinds:Array(String)} AND ({with_revoked:Bool} OR revoked_at = 0)
@@ -123,8 +123,12 @@ class Tokens:
 
     async def get(self, token_hash: str) -> Token | None:
         """Return the token with a hash, also if it is not valid any more."""
-        rows = await self._select(_BY_HASH, {"hash": token_hash})
-        return Token.from_row(rows[0]) if rows else None
+        return (await self.get_all([token_hash]))[0]
+
+    async def get_all(self, hashes: Sequence[str]) -> list[Token | None]:
+        """Return the token for each hash, with one query."""
+        tokens = {row["hash"]: Token.from_row(row) for row in await self._select(_BY_HASH, {"hashes": list(hashes)})}
+        return [tokens.get(token_hash) for token_hash in hashes]
 
     async def find(
         self, kinds: Collection[Kind], name: str | None = None, *, with_revoked: bool = False

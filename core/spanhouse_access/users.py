@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import unicodedata
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, Literal, TypeAlias
@@ -69,9 +69,14 @@ class Users:
 
     async def get(self, name: str) -> User:
         """Return the user with a name. One that never existed counts as deleted."""
-        name = normalize_name(name)
-        rows = await self._select(_USERS.format(where="WHERE name = {name:String}"), {"name": name})
-        return _parse(rows[0]) if rows else User(name)
+        return (await self.get_all([name]))[0]
+
+    async def get_all(self, names: Sequence[str]) -> list[User]:
+        """Return the user for each name, with one query."""
+        names = [normalize_name(name) for name in names]
+        rows = await self._select(_USERS.format(where="WHERE name IN {names:Array(String)}"), {"names": names})
+        users = {row["name"]: _parse(row) for row in rows}
+        return [users.get(name, User(name)) for name in names]
 
     async def all(self) -> list[User]:
         users = map(_parse, await self._select(_USERS.format(where="")))

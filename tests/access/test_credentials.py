@@ -235,3 +235,25 @@ async def test_result_that_a_stopping_store_cuts_off_is_an_error(start, monkeypa
     ):
         with pytest.raises(StoreUnavailable):
             await attempt()
+
+
+@pytest.mark.slow
+async def test_tokens_in_use_are_renewed_with_one_read(start, clock, monkeypatch):
+    first, second = start(), start()
+    secrets = [await first.owner.add_token(f"reader-{number}", roles("viewer")) for number in range(3)]
+    for secret in secrets * 2:
+        await second.identify(bearer(secret))
+    await first.owner.revoke_token("reader-2")
+    clock.now += MAX_AGE
+    reads, read_rows = [], second.directory.pool.rows
+
+    async def count_reads(*arguments, **keywords):
+        reads.append(arguments)
+        return await read_rows(*arguments, **keywords)
+
+    monkeypatch.setattr(second.directory.pool, "rows", count_reads)
+
+    assert [(await second.identify(bearer(secret))).name for secret in secrets[:2]] == ["reader-0", "reader-1"]
+    with pytest.raises(Unauthenticated, match="revoked"):
+        await second.identify(bearer(secrets[2]))
+    assert len(reads) == 1

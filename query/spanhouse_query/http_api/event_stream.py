@@ -82,4 +82,4 @@ async def _cancel_when_revoked(admission: Admission, sending: anyio.CancelScope)
 
 async def _wait_until_revoked(admission: Admission) -> None:
     while await admission.may_still_read():  # noqa: ASYNC110 - other processes revoke through the store
-        await anyio.sleep(_CHECK_SECONDS)
+        await anyio.sleep(_CHECK_SECONDS - time.monotonic() % _CHECK_SECONDS)  # all checks wake the process together
