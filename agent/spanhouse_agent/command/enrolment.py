@@ -53,13 +53,17 @@ class Enrolment:
 
     def attempt(self) -> None:
         """Ask the collectors until one decides. This blocks."""
-        problems = self._ask_collectors()
+        problems = [self._remove_tokens(problem) for problem in self._ask_collectors()]
         if problems and problems != self.problems:
             logger.warning("%s; retrying, and keeping undelivered data in the spool", "; ".join(problems))
         elif not problems and not self._access.is_enrolled:
             logger.info("enrolled as %s, with the token in %s", self._options.host_name, self._options.data_dir / _FILE)
         self.problems = problems
         self._access.is_enrolled = not problems
+
+    def _remove_tokens(self, problem: str) -> str:
+        token = self._options.enrolment_token
+        return self._access.remove_key(problem.replace(token, "[token]") if token else problem)
 
     def _ask_collectors(self) -> list[str]:
         problems = []

@@ -65,6 +65,10 @@ class CollectorAccess:
             uses_system_proxy=False,
         )
 
+    def remove_key(self, text: str) -> str:
+        """Return a text without the key, which a server may quote in an error."""
+        return text.replace(self._key, "[key]") if self._key else text
+
     def record_response(self) -> None:
         self._responded_at = time.monotonic()
 

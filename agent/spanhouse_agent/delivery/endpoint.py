@@ -50,7 +50,7 @@ class CollectorEndpoint:
             return response
         if response.result is ExportResult.TOO_LARGE:
             return response
-        parts = (response.status, _HINTS.get(response.status, response.reason))
+        parts = (response.status, _HINTS.get(response.status, self._access.remove_key(response.reason)))
         self.problem = ": ".join(dict.fromkeys(filter(None, parts)))
         # OTLP errors have a message. Proxies send 400 without one, for a wrong scheme or an expired client certificate.
         if response.status == _INVALID_DATA and response.reason != response.status:

@@ -113,6 +113,15 @@ def test_errors_that_an_operator_can_correct_drop_nothing(start, collector, stat
     assert delivery.dropped() == {}
 
 
+@pytest.mark.slow
+def test_problem_does_not_repeat_the_key_that_a_server_quotes(start, collector, tmp_path):
+    collector.status, collector.error = 403, Status(message="s3cret has expired").SerializeToString()
+    (key_file := tmp_path / "key").write_text("s3cret")
+    delivery = start([collector], key_file=key_file)
+    send(delivery, 1)
+    assert eventually(delivery.problems) == [f"cannot deliver to {collector.url}: HTTP 403: [key] has expired"]
+
+
 def test_invalid_data_is_dropped_and_counted(start, collector):
     collector.status, collector.error = 400, Status(message="invalid protobuf").SerializeToString()
     delivery = start([collector])
