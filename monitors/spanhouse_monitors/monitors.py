@@ -14,6 +14,7 @@ from spanhouse_storage import Store
 
 from spanhouse_monitors.agreement import http_api as agreement_api
 from spanhouse_monitors.agreement.agreement import Agreement
+from spanhouse_monitors.assignment import http_api as assignment_api
 from spanhouse_monitors.assignment.assignments import Assignments
 from spanhouse_monitors.checks import http_api as checks_api
 from spanhouse_monitors.checks import trial
@@ -66,6 +67,7 @@ class Monitors:
             *bind(trial.ENDPOINTS, self.trials),
             *bind(agreement_api.ENDPOINTS, agreement_api.ChecksApi(self.agreement, primary)),
             *bind(nodes_api.ENDPOINTS, self.nodes),
+            *bind(assignment_api.ENDPOINTS, self.nodes, self.assignments),
             *enrolment_api.ENDPOINTS,
             *bind(fleet_api.ENDPOINTS, self.nodes, self.agreement),
             *insights_api.ENDPOINTS,

@@ -61,6 +61,7 @@ class Poller:
         self.identity = dict(identity)
         self.assignment = file.read()
         self.source = ""  # the collector that the assignment came from
+        self.synchronized_at = 0  # when a collector last sent or confirmed it, in unix nanoseconds
         self.problems: list[str] = []
         self._collectors = collectors
         self._copies = copies
@@ -151,6 +152,7 @@ class Poller:
 
     def _accept(self, offer: _Offer) -> None:
         self.source, self._etag = visible_url(offer.collector), offer.etag
+        self.synchronized_at = self._clock()
         if offer.assignment != self.assignment:
             self._file.write(offer.assignment)
             self.assignment = offer.assignment

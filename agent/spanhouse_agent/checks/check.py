@@ -60,6 +60,7 @@ class Check:
     reference: bool = False
     peer: str = ""
     fingerprint: int = 0  # tells the collector which definition a result is about
+    digest: int = 0  # of all other fields, which tells the collector whether the agent is synchronized
     method: str = "GET"
     headers: Mapping[str, str] = field(default_factory=dict)
     body: str = ""

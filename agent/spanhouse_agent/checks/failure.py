@@ -15,6 +15,7 @@ _AgentError: TypeAlias = Literal[
     "not_allowed", "file", "permission", "resources", "unsupported", "invalid", "late", "isolated", "internal"
 ]
 _AGENT_ERRORS = frozenset(get_args(_AgentError))
+_PASSING_AGENT_ERRORS = frozenset({"resources", "late", "isolated"})
 _SILENCE = frozenset({"dns", "refused", "unreachable", "timeout"})
 _EXHAUSTED = frozenset({errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM, errno.EADDRNOTAVAIL})
 
@@ -31,6 +32,11 @@ class Failure(Exception):
     def is_unknown(self) -> bool:
         """Whether the cause is in the agent, so that the failure says nothing about the target."""
         return self.type in _AGENT_ERRORS
+
+    @property
+    def needs_correction(self) -> bool:
+        """Whether the agent cannot run the check until somebody changes the check, the agent or its host."""
+        return self.is_unknown and self.type not in _PASSING_AGENT_ERRORS
 
     @property
     def is_response(self) -> bool:

@@ -30,7 +30,7 @@ _LONGEST_SLEEP_SECONDS = 30
 class Scheduler:
     """Runs each assigned check at its interval, and emits the results.
 
-    clock: corrected unix nanoseconds.
+    clock: corrected unix nanoseconds. on_result: gets the check and the failure of each run.
     Raises ValueError if one of the `targets` is invalid.
     """
 
@@ -44,12 +44,14 @@ class Scheduler:
         seconds_since_collector: Callable[[], float],
         poll_interval: float | None = None,
         probe: Probe = probe,
+        on_result: Callable[[Check, Failure | None], None] = lambda *_: None,
     ) -> None:
         self._location = location
         self._resolver = Resolver(Targets(targets))
         self._emit = emit
         self._clock = clock
         self._probe = probe
+        self._on_result = on_result
         self._lateness = LatenessMonitor(clock)
         self._connectivity = Connectivity(self._attempt_reference, seconds_since_collector, poll_interval)
         self._checks: dict[str, Check] = {}
@@ -106,6 +108,7 @@ class Scheduler:
         try:
             end = await self._decide(run)
             self._emit(*run.report(end))
+            self._on_result(run.check, run.failure)
         except Exception:
             logger.exception("cannot report the result of the check %r; continuing with its next run", run.check.name)
         finally:

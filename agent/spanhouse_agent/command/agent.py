@@ -12,12 +12,14 @@ from spanhouse_agent.assignment.assignment import Assignment, AssignmentFile
 from spanhouse_agent.assignment.clock import CorrectedClock
 from spanhouse_agent.assignment.poller import Poller
 from spanhouse_agent.checks.probe import find_capabilities
+from spanhouse_agent.checks.readiness import Readiness
 from spanhouse_agent.checks.scheduler import Scheduler
 from spanhouse_agent.command import reports
 from spanhouse_agent.command.data_directory import lock_directory, read_id, record_orderly_stop
 from spanhouse_agent.command.enrolment import Enrolment, prepare_token
 from spanhouse_agent.command.gossip import create_node
 from spanhouse_agent.command.options import Options
+from spanhouse_agent.command.state import StateReporter
 from spanhouse_agent.command.status import STATUS_FILE, Status
 from spanhouse_agent.delivery.access import CollectorAccess, visible_url
 from spanhouse_agent.delivery.delivery import Delivery
@@ -65,6 +67,7 @@ class Agent:
             spool_size=options.spool_size,
             resource=reports.describe_resource(options, self._id, options.address),
         )
+        self._readiness = Readiness(options.targets)
         self._scheduler = Scheduler(
             location=options.location,
             targets=options.targets,
@@ -72,6 +75,7 @@ class Agent:
             clock=self._clock,
             seconds_since_collector=access.seconds_since_response,
             poll_interval=options.poll_interval,
+            on_result=self._readiness.record,
         )
         identity = {"agent": self._id, "location": options.location, "region": options.region, "zone": options.zone}
         collectors = [visible_url(collector) for collector in options.collectors]
@@ -82,6 +86,7 @@ class Agent:
         self._poller = Poller(
             options.collectors, identity, access, file, self._clock, copies=copies, interval=options.poll_interval
         )
+        self._state = StateReporter(self._poller, self._readiness, self._delivery.emit, self._clock)
         self._gossip = create_node(options, self._id, self._last_server_contact)
         self._assignment = Assignment()
         self._started_at = self._clock.steady()
@@ -109,6 +114,8 @@ class Agent:
                     await has_address.wait()
             self._apply_assignment()
             tasks.create_task(self._scheduler.run())
+            tasks.create_task(self._readiness.run())
+            tasks.create_task(self._state.run(self._options.interval))
             tasks.create_task(self._report())
             tasks.create_task(self._target_scrapers.run(self._delivery, self._clock))
 
@@ -118,6 +125,7 @@ class Agent:
             if self._gossip:
                 self._gossip.leave()
             self._delivery.emit(self._series.replace([], self._clock()), ())
+            self._state.end_series()
             record_orderly_stop(self._options.data_dir)
         self._delivery.close(_SHUTDOWN_SECONDS)
         logger.info("stopped; %d bytes wait on disk for the next start", self._delivery.stored_bytes())
@@ -149,6 +157,7 @@ class Agent:
                 logger.info("running %d checks of version %s", len(assignment.checks), assignment.version)
             self._assignment = assignment
             self._scheduler.update(assignment.checks)
+            self._readiness.update(assignment.checks)
 
     async def _follow_address(self, has_address: asyncio.Event) -> None:
         if self._options.address:
@@ -201,6 +210,7 @@ class Agent:
             problems = [*self._delivery.problems(), *self._poller.problems, *self._target_scrapers.problems]
             if self._enrolment:
                 problems = [*self._enrolment.problems, *problems]
+            self._state.count_errors(problems)
             if (state := (problems, bool(last_delivery), self._assignment.version, self._reported_at)) != written:
                 written = state
                 status = Status(

@@ -32,7 +32,9 @@ _MATCH_NOTHING = "(?!)"
 _MAX_CACHED_KEYS = 10_000
 _MAX_CACHED_LENGTH = 512
 # Results are matched with the definitions of checks by these attributes, so `scrub` leaves them.
-_CHECK_KEYS = frozenset({"check.name", "check.step", "check.location", "check.fingerprint", "spanhouse.agent.location"})
+_CHECK_KEYS = frozenset(
+    {"check.name", "check.step", "check.location", "check.fingerprint", "check.digest", "spanhouse.agent.location"}
+)
 
 
 @dataclass(frozen=True, eq=False)

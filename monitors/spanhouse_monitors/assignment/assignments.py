@@ -18,6 +18,7 @@ from spanhouse_storage import StoreError
 from starlette.requests import Request
 from starlette.responses import Response
 
+from spanhouse_monitors.assignment.capabilities import capabilities_by_location, explain_unsupported
 from spanhouse_monitors.assignment.shares import CheckShares, Member, PeerShares
 from spanhouse_monitors.checks.catalogue import Catalogue
 from spanhouse_monitors.checks.check import Check
@@ -33,6 +34,18 @@ logger = logging.getLogger("spanhouse")
 _RETRY_DELAY = 5000
 _LOOPBACK = ("127.", "::1")
 _FEW_AGENTS = 50  # so few can ask more often, and then run a new check within seconds
+
+
+@dataclass(frozen=True, slots=True)
+class Share:
+    """The checks of an agent, by name.
+
+    digests: of those that it should run.
+    unsupported: why it does not get those that no agent of its location can run.
+    """
+
+    digests: Mapping[str, int]
+    unsupported: Mapping[str, str]
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,6 +116,21 @@ class Assignments:
         group_field = b',"members":%b' % orjson.dumps(members) if group else b""
         body = b'{"version":"%b","checks":[%b]%b}' % (plan.version.encode(), b",".join(documents), group_field)
         return Response(body, headers=headers, media_type="application/json")
+
+    async def share_of(self, tenant: str, agent: Agent, now: int) -> Share:
+        """Return the checks of an agent. Raises Problem if the store is unavailable."""
+        if agent.has_stopped:
+            return Share({}, {})
+        plan = await self._current_plan(tenant)
+        digests = dict(plan.check_shares.digests[index] for index in plan.check_shares.of(_member(agent)).tolist())
+        available = capabilities_by_location(plan.agents, now).get(agent.location, ())
+        unsupported = {}
+        for name, _ in plan.check_shares.digests:
+            check = plan.checks[name]
+            is_for_location = not check.locations or agent.location in check.locations
+            if is_for_location and name not in digests and (reason := explain_unsupported(available, check.needs)):
+                unsupported[name] = reason
+        return Share(digests, unsupported)
 
     async def _current_plan(self, name: str) -> _Plan:
         if not self._catalogue.is_complete:

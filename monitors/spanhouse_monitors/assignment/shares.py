@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 import orjson
@@ -55,12 +55,14 @@ class CheckShares:
     known: the live and the silent agents. An agent that is not live gets its share among these: after an outage of
     the collectors none is live, and each would otherwise run all checks.
     documents: the JSON of the checks that are not paused. digest: of all documents.
+    digests: the name and the digest of each document. Agents report those that they have.
     """
 
     def __init__(self, checks: Mapping[str, Check], known: Sequence[Member], live: Sequence[Member]) -> None:
         active = [check for _, check in sorted(checks.items()) if not check.paused and not check.schedule]
-        documents = (check.for_agent() | {"fingerprint": check.revision.fingerprint} for check in active)
+        documents = [_create_document(check) for check in active]
         self.documents = [orjson.dumps(document, option=orjson.OPT_SORT_KEYS) for document in documents]
+        self.digests: list[tuple[str, int]] = [(document["name"], document["digest"]) for document in documents]
         locations = orjson.dumps([check.locations for check in active])
         self.digest = xxhash.xxh3_64_hexdigest(b"".join([*self.documents, locations]))
         self._items = Items([check.name for check in active])
@@ -128,6 +130,11 @@ class PeerShares:
             best = np.argpartition(scores[indexes], -_MAX_PEERS_OF_NEWCOMER)[-_MAX_PEERS_OF_NEWCOMER:]
             indexes = np.sort(indexes[best])
         return [self._watched[index] for index in indexes.tolist()]
+
+
+def _create_document(check: Check) -> dict[str, Any]:
+    document = check.for_agent() | {"fingerprint": check.revision.fingerprint}
+    return document | {"digest": xxhash.xxh32_intdigest(orjson.dumps(document, option=orjson.OPT_SORT_KEYS))}
 
 
 def _group_by_needs(checks: Sequence[Check]) -> Iterator[_Kind]:

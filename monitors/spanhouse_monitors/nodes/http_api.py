@@ -79,7 +79,7 @@ async def list_nodes(nodes: Nodes, context: RequestContext, parameters: NodesPar
 
 async def get_node(nodes: Nodes, context: RequestContext, parameters: NodeParameters) -> NodeDetailAnswer:
     now = context.reader.now // MILLISECOND_NS
-    node = await _find_node(nodes, context.reader.tenant, parameters.id, now)
+    node = await find_node(nodes, context.reader.tenant, parameters.id, now)
     forecasts = await nodes.forecasts(context.reader.tenant, now)
     usages = await read_history(context.reader, node.agent.id, now)
     history = [UsageAnswer(at=at, cpu=usage.cpu, memory=usage.memory, disk=usage.disk) for at, usage in usages.items()]
@@ -92,14 +92,14 @@ async def remove_node(nodes: Nodes, context: RequestContext, parameters: NodePar
         # It may never have reported, or still do so.
         agent = Agent(id=parameters.id, location="", last_report=now + _REVOCATION_TIME)
     else:
-        agent = (await _find_node(nodes, tenant, parameters.id, now)).agent
+        agent = (await find_node(nodes, tenant, parameters.id, now)).agent
         if agent.is_live(now):
             raise conflict(f"the agent of {agent.name!r} still reports; stop it first")
     await nodes.registry.remove(tenant, agent)
     return Response(status_code=204)
 
 
-async def _find_node(nodes: Nodes, tenant: str, agent_id: str, now: int) -> Node:
+async def find_node(nodes: Nodes, tenant: str, agent_id: str, now: int) -> Node:
     for node in await nodes.read(tenant, now):
         if node.agent.id == agent_id:
             return node

@@ -19,7 +19,7 @@ _PATTERNS = {
     "Alerts": "/api/v1/(alerts|slos|baselines|insights)",
     "Notifications": "/api/v1/(notifications|receivers)",
     "Checks": "/api/v1/(checks|locations)|/public",
-    "Hosts": "/api/v1/(nodes|enrolment-tokens|enrolled-hosts|fleet)",
+    "Hosts": "/api/v1/(nodes|agents|enrolment-tokens|enrolled-hosts|fleet)",
     "Dashboards": "/api/v1/(dashboards|views|link-templates)",
     "Access": "/api/v1/(me|sign-in|sign-out|invitation|password|users|tokens|audit)|/sign-in",
     "Privacy": "/api/v1/(privacy|compliance|deletions)",

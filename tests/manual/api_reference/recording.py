@@ -10,6 +10,7 @@ from string import Template
 from urllib.parse import quote
 
 import httpx
+from opentelemetry.proto.metrics.v1.metrics_pb2 import Exemplar
 
 from tests.engines.answers import QUIET, send
 from tests.engines.traffic import HOUR, MINUTE, order_logs, orders, shop_metrics
@@ -87,6 +88,8 @@ def _report_host(name, at):
     agent["spanhouse.agent.coordinates"] = "48.86,2.35"
     usage = {"spanhouse.agent.uptime": 86_400.0, "system.cpu.utilization": 0.31, "system.memory.utilization": 0.58}
     metrics = [gauge(metric, number(value, at=at)) for metric, value in usage.items()]
+    state = key_values({"runtime": "CPython 3.13.1", "platform": "Linux 6.12.9 (x86_64)", "sync.time": at})
+    metrics.append(gauge("spanhouse.agent.errors", number(0, at=at, exemplars=[Exemplar(filtered_attributes=state)])))
     return metrics_request({"spanhouse-agent": metrics}, resource=agent)
 
 

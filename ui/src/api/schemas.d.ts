@@ -24,6 +24,34 @@ export type AcknowledgementAnswer = {
     until: string;
 };
 
+export type AgentAnswer = {
+    runtime: string | null;
+    platform: string | null;
+    /** When it last got or confirmed its checks; null if not since its start. */
+    last_sync: string | null;
+    /** Problems with collectors, enrolment and scrape targets since its start. */
+    errors: number | null;
+    last_error: string | null;
+    last_error_at: string | null;
+    /** Its checks, and those that its location cannot run. */
+    checks: AgentCheckAnswer[];
+    /** Number of checks before the limit. */
+    statuses: {
+        failed: number;
+        pending: number;
+        unknown: number;
+        synchronized: number;
+    };
+    meta: ListMeta;
+};
+
+export type AgentCheckAnswer = {
+    name: string;
+    status: "failed" | "pending" | "unknown" | "synchronized";
+    /** Why the check is not synchronized. */
+    reason: string;
+};
+
 export type AlertAnswer = {
     /** Hash of the labels, which identifies the alert. */
     fingerprint: string;

@@ -13,6 +13,7 @@ const TONES: Readonly<Record<string, Tone>> = {
   running: "good",
   ready: "good",
   ok: "good",
+  synchronized: "good",
   slower: "warning",
   delayed: "warning",
   behind: "warning",

@@ -16,7 +16,7 @@ from spanhouse_query.metrics.series.prometheus_names import label_name
 from spanhouse_query.metrics.series.source import Exemplar, Series
 from spanhouse_query.store_access.reader import Reader
 
-# The fingerprint of a check is left out: it depends on the secrets, so a viewer could test guesses with it.
+# The hashes of a check are left out: they depend on the secrets, so a viewer could test guesses with them.
 _EXEMPLARS = """
 SELECT
     series,
@@ -27,7 +27,7 @@ SELECT
     arrayMap(a -> (a.key, base64Encode(a.value)), e.attributes) AS attributes
 FROM {table}
 ARRAY JOIN exemplars AS e
-WHERE {where} AND NOT arrayExists(a -> a.key = 'check.fingerprint', e.attributes)
+WHERE {where} AND NOT arrayExists(a -> a.key IN ('check.fingerprint', 'check.digest'), e.attributes)
 ORDER BY metric, series, at
 LIMIT 1 BY series, at, trace_id, span_id
 LIMIT {{limit:UInt32}}

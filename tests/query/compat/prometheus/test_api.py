@@ -157,10 +157,10 @@ def test_exemplars_have_trace_ids(service, tenant):
 
 
 @pytest.mark.slow
-def test_exemplars_omit_the_fingerprint_of_a_check(service, tenant):
+def test_exemplars_omit_the_hashes_of_a_check(service, tenant):
     exemplars = [
         Exemplar(time_unix_nano=at(second), as_double=1, filtered_attributes=key_values({key: 7}))
-        for second, key in [(1, "check.fingerprint"), (2, "attempt")]
+        for second, key in [(1, "check.fingerprint"), (2, "attempt"), (3, "check.digest")]
     ]
     feed(service, tenant, {"agent": [gauge("probe.success", number(1, at=at(10), exemplars=exemplars), unit="")]})
     parameters = {"query": "probe_success", "start": at(0) / SECOND, "end": at(60) / SECOND}

@@ -9,6 +9,7 @@ import { StateLabel } from "../../components/state";
 import { stepCoverage } from "../../components/time-series";
 import { formatExactPercent, formatTime } from "../../format";
 import { linkHere } from "../../state/location";
+import { AgentState } from "./agent-state";
 import { describeForecast, historyLink, isSoon } from "./forecast";
 import { Guests } from "./guests";
 import { RemoveNode } from "./remove-node";
@@ -51,6 +52,7 @@ function Details({ node }: { node: NodeDetails }) {
       <RemoveNode node={node} />
       <dl>{Object.entries(facts).map(([term, text]) => text && [<dt>{term}</dt>, <dd>{text}</dd>])}</dl>
       {node.history.length > 0 && <UsageChart id={node.id} name={node.name} history={node.history} />}
+      <AgentState key={`agent ${node.id}`} id={node.id} />
       <Guests key={node.id} id={node.id} />
       <h3>Watchers</h3>
       <ul class="state-items" aria-label="Watchers">

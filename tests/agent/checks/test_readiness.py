@@ -1,0 +1,68 @@
+import asyncio
+import socket
+
+import pytest
+from spanhouse_agent.checks import readiness as module
+from spanhouse_agent.checks.check import Check
+from spanhouse_agent.checks.failure import Failure
+from spanhouse_agent.checks.readiness import Readiness
+
+
+async def wait_for_dry_run(readiness, name):
+    async with asyncio.timeout(30):
+        while name not in readiness.checks:
+            await asyncio.sleep(0.001)
+
+
+def dry_run(document):
+    async def main():
+        readiness = Readiness([])
+        readiness.update([document | {"name": "a", "digest": 1}])
+        task = asyncio.create_task(readiness.run())
+        await wait_for_dry_run(readiness, "a")
+        task.cancel()
+        return readiness.checks["a"].problem
+
+    return asyncio.run(main())
+
+
+@pytest.mark.parametrize(
+    ("check_type", "target"), [("tcp", "{}"), ("http", "http://{}"), ("grpc", "{}"), ("kafka_producer", "{}/topic")]
+)
+def test_dry_run_does_not_connect(check_type, target):
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        listener.setblocking(False)
+        assert dry_run({"type": check_type, "target": target.format(f"127.0.0.1:{listener.getsockname()[1]}")}) == ""
+        with pytest.raises(BlockingIOError):
+            listener.accept()
+
+
+@pytest.mark.parametrize(
+    ("document", "problem"), [({"type": "newer"}, "no checks of the type"), ({"interval_ms": 0}, "cannot schedule")]
+)
+def test_dry_run_finds_checks_that_the_agent_does_not_understand(document, problem):
+    assert problem in dry_run(document)
+
+
+def test_problem_of_a_real_run_outlasts_dry_runs_but_not_an_edit(monkeypatch):
+    monkeypatch.setattr(module, "_RETRY_SECONDS", 0.001)
+    document = {"name": "a", "type": "tcp", "target": "127.0.0.1:1", "digest": 1}
+    check, failure = Check.parse(document), Failure("file", "step 2 has no secret")
+
+    async def main():
+        readiness = Readiness([])
+        readiness.update([document, {"name": "peer", "type": "ping"}])
+        task = asyncio.create_task(readiness.run())
+        await wait_for_dry_run(readiness, "a")
+        readiness.record(check, Failure("refused", "the target is down"))
+        assert readiness.checks == {"a": (1, "")}
+        readiness.record(check, failure)
+        await asyncio.sleep(0.01)
+        assert readiness.checks == {"a": (1, failure.message)}
+        readiness.update([document | {"digest": 2}])
+        await wait_for_dry_run(readiness, "a")
+        readiness.record(check, failure)
+        assert readiness.checks == {"a": (2, "")}
+        task.cancel()
+
+    asyncio.run(main())
