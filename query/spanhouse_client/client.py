@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import json
+import random
 import re
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
 from datetime import datetime, timedelta
+from functools import partial
 from http.client import HTTPResponse
 from itertools import zip_longest
-from time import sleep
+from time import monotonic, sleep
 from typing import TYPE_CHECKING, Any
 from urllib.error import HTTPError
 from urllib.parse import quote, urlencode, urlsplit
@@ -22,7 +24,8 @@ if TYPE_CHECKING:
 
 _MAX_PAGE_SIZE = 1000
 _KEEP_ALIVE_SECONDS = 15.0  # for how long the server can be silent in a stream
-_RECONNECT_SECONDS = 1.0
+_RECONNECT_SECONDS, _MAX_RECONNECT_SECONDS = 1.0, 15.0
+_UNAVAILABLE = (502, 503)
 _TOKEN = re.compile(r"[!-~]*")
 
 
@@ -155,11 +158,13 @@ class Spanhouse:
         """Generate the series of a PromQL query at each `interval`. Their `meta` has `warnings` and `infos`.
 
         on_error: gets the error of a later evaluation, and the subscription continues. By default the error is raised.
-        Without `lasting`, this connects again when the server ends the stream.
+        Without `lasting`, this connects again when the server ends the stream, and waits up to `timeout` for a restart.
         """
+        timeout = self._timeout + _KEEP_ALIVE_SECONDS
+        connect = partial(self._open, "/api/v1/metrics/stream", {"query": query, **parameters}, timeout)
+        response = connect()
         while True:
-            timeout = self._timeout + _KEEP_ALIVE_SECONDS
-            with self._open("/api/v1/metrics/stream", {"query": query, **parameters}, timeout) as response:
+            with response:
                 for name, content in _read_events(response):
                     if name == "result":
                         yield _series_rows(content)
@@ -169,7 +174,26 @@ class Spanhouse:
                         raise ApiError(content["status"], content)
             if parameters.get("lasting") is not None:
                 return
-            sleep(_RECONNECT_SECONDS)
+            response = self._reconnect(connect, on_error)
+
+    def _reconnect(
+        self, connect: Callable[[], HTTPResponse], on_error: Callable[[ApiError], object] | None
+    ) -> HTTPResponse:
+        pause, deadline = _RECONNECT_SECONDS, monotonic() + self._timeout
+        while True:
+            sleep(pause * random.uniform(0.5, 1))  # noqa: S311 - a restart ends the streams of all clients at once
+            pause = min(2 * pause, _MAX_RECONNECT_SECONDS)
+            try:
+                return connect()
+            except ApiError as error:
+                if on_error and error.status not in (401, 403):
+                    on_error(error)
+                    deadline = monotonic() + self._timeout
+                elif error.status not in _UNAVAILABLE or monotonic() >= deadline:
+                    raise
+            except OSError:
+                if monotonic() >= deadline:
+                    raise
 
     def _open(self, path: str, parameters: Mapping[str, Any], timeout: float) -> HTTPResponse:
         query = [
