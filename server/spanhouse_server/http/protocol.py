@@ -23,6 +23,8 @@ _MAX_PIPELINED = 1000
 _HEADER_TIMEOUT = 60.0
 _REJECTION_READ_SECONDS = 2.0
 _TLS_CLOSE_TIMEOUT = 0.3
+# Less than the second after which uvicorn cancels the requests at a shutdown, and logs a traceback for each.
+_UNREAD_RESPONSE_TIMEOUT = 0.8
 
 _Rejection = tuple[int, str]
 _INVALID: _Rejection = 400, "this is not a valid HTTP/1.1 request"
@@ -180,6 +182,12 @@ class HttpProtocol(HttpToolsProtocol):
         super().shutdown()
         if self.transport.is_closing():  # an idle TLS client may never close its side
             self.loop.call_later(_TLS_CLOSE_TIMEOUT, self.transport.abort)
+        else:
+            self.loop.call_later(_UNREAD_RESPONSE_TIMEOUT, self._abort_if_unread)
+
+    def _abort_if_unread(self) -> None:
+        if self in self.connections and (self.flow.write_paused or self.transport.get_write_buffer_size()):
+            self.transport.abort()
 
     def _stop_timers(self) -> None:
         self._unset_keepalive_if_required()
