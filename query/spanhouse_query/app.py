@@ -122,13 +122,18 @@ def assemble_app(
 
     `create_app` describes the optional arguments.
     """
-    _add_features(operations, process, stops_within, count_inserts)
+    metrics = metrics or QueryMetrics(process.registry, operations.store)
+    _add_features(operations, process, metrics, stops_within, count_inserts)
     operations.add(more_endpoints)
-    return _http_app(operations, metrics or QueryMetrics(process.registry, operations.store))
+    return _http_app(operations, metrics)
 
 
 def _add_features(
-    operations: Operations, process: status.Process, stops_within: StopsWithin, count_inserts: CountInserts | None
+    operations: Operations,
+    process: status.Process,
+    metrics: QueryMetrics,
+    stops_within: StopsWithin,
+    count_inserts: CountInserts | None,
 ) -> None:
     store, access = operations.store, operations.access
     features = (services, service_map, databases, queues, traces, errors, logs, explain, metric_queries, topology)
@@ -142,7 +147,8 @@ def _add_features(
     operations.add(important_traces.ENDPOINTS)
     operations.add(bind(status.ENDPOINTS, process))
     operations.add(bind(stream.ENDPOINTS, stream.FreshnessCache(store, count_inserts), process.alerts, stops_within))
-    operations.add(bind(subscriptions.ENDPOINTS, subscriptions.Subscriptions(operations, stops_within)))
+    feeds = subscriptions.Subscriptions(operations, stops_within, metrics.count_failure)
+    operations.add(bind(subscriptions.ENDPOINTS, feeds))
     operations.add(bind(openapi.ENDPOINTS, openapi.OpenApi(operations)))
     operations.add([*prometheus.ENDPOINTS, *jaeger.ENDPOINTS, *tempo.ENDPOINTS, *loki.ENDPOINTS])
     if access.config.provider is not None:

@@ -11,7 +11,7 @@ from dataclasses import replace
 import anyio
 from pydantic import Field
 from starlette.responses import StreamingResponse
-from starlette.types import Send
+from starlette.types import Receive, Scope, Send
 
 from spanhouse_query.http_api.admission import Admission
 from spanhouse_query.http_api.parameters import Duration, LinkParameters
@@ -25,6 +25,7 @@ MEDIA_TYPES = {"text/event-stream": {"type": "string"}}
 KEEP_ALIVE_SECONDS = 15.0
 KEEP_ALIVE = b": nothing new\n\n"
 _CHECK_SECONDS = 1.0
+_LAST_EVENT_SECONDS = 15.0
 _HEADERS = {"Cache-Control": "no-store", "X-Accel-Buffering": "no"}
 
 # Streams with the same credentials share their check, which would otherwise cost more than their events.
@@ -44,15 +45,24 @@ class StreamParameters(LinkParameters):
 
 
 class EventStream(StreamingResponse):
-    """Stream that ends when its client may not read any more, also while the next event waits for a query."""
+    """Stream that ends when its client may not read any more, also while the next event waits for a query.
 
-    def __init__(self, events: AsyncGenerator[bytes, None], admission: Admission | None) -> None:
+    end: when the events end, by the monotonic clock. If the client has stopped reading, they are closed soon after.
+    """
+
+    def __init__(self, events: AsyncGenerator[bytes, None], admission: Admission | None, end: float) -> None:
         super().__init__(events, media_type="text/event-stream", headers=_HEADERS)
         self._events = events
         self._admission = admission
+        self._end = end
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        if scope["method"] == "HEAD":  # the next request of the connection would wait for the end of the events
+            await self._events.aclose()
+        await super().__call__(scope, receive, send)
 
     async def stream_response(self, send: Send) -> None:
-        sending = anyio.CancelScope()
+        sending = anyio.move_on_after(self._end + _LAST_EVENT_SECONDS - time.monotonic())
         async with aclosing(self._events), anyio.create_task_group() as tasks:
             if self._admission and self._admission.access.config.is_required:
                 tasks.start_soon(_cancel_when_revoked, self._admission, sending)
@@ -64,7 +74,10 @@ class EventStream(StreamingResponse):
 
 
 def format_event(name: str, json: bytes | memoryview) -> bytes:
-    return b"event: %b\ndata: %b\n\n" % (name.encode(), bytes(json))
+    data = bytes(json)
+    for character in "\x85\u2028\u2029":  # clients such as httpx also end a line at these
+        data = data.replace(character.encode(), b"\\u%04x" % ord(character))
+    return b"event: %b\ndata: %b\n\n" % (name.encode(), data)
 
 
 async def runs_on(seconds: float) -> bool:

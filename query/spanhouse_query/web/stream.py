@@ -104,8 +104,8 @@ async def stream(
     context: RequestContext,
     parameters: StreamParameters,
 ) -> Response:
-    events = _events(freshness, alerts, context.reader.tenant, stops_within, parameters.deadline())
-    return EventStream(events, context.admission)
+    end = parameters.deadline()
+    return EventStream(_events(freshness, alerts, context.reader.tenant, stops_within, end), context.admission, end)
 
 
 async def _events(

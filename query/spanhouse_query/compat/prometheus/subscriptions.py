@@ -16,7 +16,7 @@ from functools import partial
 from pydantic import Field, field_validator
 from spanhouse_access.roles import Action
 from spanhouse_runtime.units import MILLISECOND_NS, SECOND_NS
-from spanhouse_storage import QueryCancelled
+from spanhouse_storage import QueryCancelled, StoreError
 from starlette.responses import Response
 
 from spanhouse_query.compat.prometheus.endpoints import INSTANT_QUERY
@@ -104,18 +104,21 @@ class Feed:
 
 @dataclass(frozen=True, slots=True)
 class Subscriptions:
+    """on_store_error: gets the problem type of each evaluation whose store query has failed."""
+
     operations: Operations
     stops_within: StopsWithin
+    on_store_error: Callable[[str], None]
     _feeds: SharedWork[Feed] = field(default_factory=SharedWork)
 
     async def metrics_stream(self, context: RequestContext, parameters: SubscriptionParameters) -> Response:
         events = self._events(context.reader.tenant, parameters)
         await anext(events)  # a query that fails gets an error response instead of a stream
-        return EventStream(events, context.admission)
+        return EventStream(events, context.admission, parameters.deadline())
 
     async def _events(self, tenant: str, parameters: SubscriptionParameters) -> AsyncGenerator[bytes, None]:
         """Generate an empty chunk when the query has a result, and then its events. Raises Problem before that."""
-        evaluate = partial(self._evaluate, tenant, parameters.query)
+        evaluate = partial(self._evaluate_and_count, tenant, parameters.query)
         start_feed = partial(Feed, evaluate, parameters.interval / SECOND_NS, self.stops_within)
         with self._feeds.join((tenant, parameters.query, parameters.interval), start_feed) as feed:
             if not feed.event:
@@ -133,6 +136,14 @@ class Subscriptions:
                     await asyncio.wait([feed.changed], timeout=min(KEEP_ALIVE_SECONDS, end - time.monotonic()))
                 if time.monotonic() >= end:
                     return
+
+    async def _evaluate_and_count(self, tenant: str, query: str) -> Response:
+        try:
+            return await self._evaluate(tenant, query)
+        except StoreError as error:
+            problem = problem_from_error(error, INSTANT_QUERY.hint)
+            self.on_store_error(problem.kind)
+            raise problem from None
 
     async def _evaluate(self, tenant: str, query: str) -> Response:
         """Run an instant query with the limits of a request. Raises Problem for an error in the query."""

@@ -3,15 +3,19 @@
 import asyncio
 import json
 import signal
+import socket
 import subprocess
 import time
 from contextlib import aclosing, closing
+from http.client import HTTPConnection
+from urllib.parse import urlencode
 
 import pytest
 from spanhouse_client import ApiError, Spanhouse
 from spanhouse_query.compat.prometheus import subscriptions
 from spanhouse_query.compat.prometheus.subscriptions import SubscriptionParameters, Subscriptions
-from spanhouse_query.http_api.event_stream import KEEP_ALIVE, runs_on
+from spanhouse_query.http_api import event_stream
+from spanhouse_query.http_api.event_stream import KEEP_ALIVE, EventStream, runs_on
 from spanhouse_query.http_api.problems import Problem
 from spanhouse_storage import StoreUnavailable
 from starlette.responses import Response
@@ -38,6 +42,15 @@ def test_event_is_the_response_of_an_instant_query_with_its_warnings(service, te
     assert event["data"]["result"][0]["value"][1] == expected["data"]["result"][0]["value"][1] == "+Inf"
 
 
+def test_event_stays_on_one_line_whatever_its_labels_contain(service):
+    text = "a\r\nb\x85c\u2028d\u2029e"
+    query = f'label_replace(vector(1), "text", {json.dumps(text)}, "", "")'
+
+    (event,) = events(service.response(PATH, {"query": query, "lasting": "1ms"}).text)
+
+    assert event["data"]["result"][0]["metric"] == {"text": text}
+
+
 @pytest.mark.parametrize(
     ("parameters", "name"),
     [
@@ -59,8 +72,8 @@ class Evaluations:
     """Subscriptions whose evaluations end when the test gives them an outcome. Their interval is a nanosecond."""
 
     def __init__(self, monkeypatch):
-        self.outcomes, self.running = asyncio.Queue(), []
-        self._subscriptions = Subscriptions(None, runs_on)
+        self.outcomes, self.running, self.failures = asyncio.Queue(), [], []
+        self._subscriptions = Subscriptions(None, runs_on, self.failures.append)
         monkeypatch.setattr(Subscriptions, "_evaluate", self._evaluate)
 
     async def _evaluate(self, tenant, query):
@@ -127,6 +140,26 @@ async def test_failed_evaluation_is_an_event_and_refuses_new_readers(monkeypatch
 
         await evaluations.finish(2)
         assert await anext(reader) == b"event: result\ndata: 2\n\n"
+    assert evaluations.failures == ["store-unavailable"]
+
+
+@pytest.mark.anyio
+async def test_evaluation_stops_after_lasting_although_the_reader_is_stalled(monkeypatch):
+    monkeypatch.setattr(event_stream, "_LAST_EVENT_SECONDS", 0.01)
+    evaluations, has_ended = Evaluations(monkeypatch), asyncio.Event()
+    evaluations.outcomes.put_nowait(1)
+
+    async def send(message):
+        if message.get("body") == b"":
+            has_ended.set()
+        elif "body" in message:
+            await asyncio.Future()
+
+    stream = EventStream(await evaluations.subscribe(), None, end=time.monotonic())
+    await asyncio.wait_for(stream.stream_response(send), MAX_SECONDS)
+    await asyncio.sleep(0)
+
+    assert (has_ended.is_set(), evaluations.running) == (True, [])
 
 
 @pytest.fixture(scope="module")
@@ -215,3 +248,28 @@ def test_curl_gets_events_at_once_and_shutdown_ends_the_stream(tmp_path):
             assert server.stop(signal.SIGTERM) == 0
             assert curl.wait() == 0  # the response ended regularly
         assert "graceful" not in server.log
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("path", [f"{PATH}?query=1", "/api/v1/stream"])
+def test_head_leaves_the_connection_free_for_the_next_request(server, path):
+    token = manage(server, f"tokens add head{len(path)} --role=viewer@shop")
+    with closing(HTTPConnection(server.addresses["http"], timeout=MAX_SECONDS)) as connection:
+        for _ in range(2):
+            connection.request("HEAD", path, headers={"authorization": f"Bearer {token}"})
+            with connection.getresponse() as response:
+                assert (response.status, response.headers.get_content_type()) == (200, "text/event-stream")
+
+
+@pytest.mark.slow
+def test_stalled_reader_causes_no_error_at_shutdown(tmp_path):
+    query = "vector(1)"
+    for value in ("x" * 1000, "$1" * 100, "$1" * 100):  # 10 MB are more than the buffers of a connection hold
+        query = f'label_replace({query}, "a", "{value}", "a", "(.*)")'
+    with running_server("up", tmp_path / "data") as server, socket.socket() as reader:
+        reader.connect(("127.0.0.1", int(server.url.rpartition(":")[2])))
+        reader.sendall(f"GET {PATH}?{urlencode({'query': query})} HTTP/1.1\r\nhost: localhost\r\n\r\n".encode())
+        eventually(lambda: b"event: result" in reader.recv(1000, socket.MSG_PEEK))
+
+        assert server.stop(signal.SIGTERM) == 0
+    assert " ERROR " not in server.log
