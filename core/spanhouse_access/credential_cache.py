@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections import OrderedDict
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Generic, TypeVar
 
 import anyio
-from spanhouse_storage import StoreError
+from spanhouse_storage import QueryCancelled, StoreError
 
 from spanhouse_access.tokens import Token, Tokens
 from spanhouse_access.users import User, Users
@@ -22,6 +22,7 @@ USE_INTERVAL = 3_600_000
 """Milliseconds after which the use of a token is recorded again."""
 _MAX_ENTRIES = 20_000
 _MAX_BATCH_CHARACTERS = 20_000  # a ClickHouse server accepts 128 KiB in one parameter
+_RECENT_USE = 60_000  # the renewal of a token is recorded as its use, which also keeps a session alive
 
 
 class CredentialCache:
@@ -47,23 +48,34 @@ class CredentialCache:
 
 
 @dataclass(slots=True)
+class _Renewal:
+    """A read in progress. The requests that wait for it share its error, so that none waits for many timeouts."""
+
+    has_ended: anyio.Event = field(default_factory=anyio.Event)
+    error: StoreError | None = None
+
+
+@dataclass(slots=True)
 class _Entry(Generic[T]):
+    """result: when the last read began, and its value."""
+
     result: tuple[int, T] | None = None
+    used_at: int = 0
+    renewal: _Renewal | None = None
 
 
 class _Cache(Generic[T]):
     """LRU cache whose entries expire.
 
-    The read of one key also renews the others that were used since their last read. So 200 open streams, each of which
-    checks its token every second, cause one read in MAX_AGE instead of 200.
+    The read of one key also renews the others that are in use. So 200 open streams, each of which checks its token
+    every second, cause one read in MAX_AGE instead of 200. A request waits only for reads that include its key.
     """
 
     def __init__(self, read: Callable[[Sequence[str]], Awaitable[Sequence[T]]], clock: Callable[[], int]) -> None:
         self._read = read
         self._clock = clock
         self._entries: OrderedDict[str, _Entry[T]] = OrderedDict()
-        self._used: dict[str, _Entry[T]] = {}
-        self._lock = anyio.Lock()
+        self._used: dict[str, _Entry[T]] = {}  # since their last read
 
     async def __call__(self, key: str) -> T:
         entry = self._entries[key] = self._entries.pop(key) if key in self._entries else _Entry()
@@ -71,28 +83,51 @@ class _Cache(Generic[T]):
         if len(self._entries) > _MAX_ENTRIES:
             oldest_key, _ = self._entries.popitem(last=False)
             self._used.pop(oldest_key, None)
-        if not self._is_current(entry):
-            async with self._lock:
-                if not self._is_current(entry):
-                    await self._renew(key, entry)
-        assert entry.result  # noqa: S101 - it is current, or was just read
+        # The age counts up to the request. Otherwise a read that takes longer than MAX_AGE would serve nobody else.
+        asked_at = entry.used_at = self._clock()
+        while entry.result is None or not asked_at - MAX_AGE < entry.result[0] <= self._clock():
+            if (renewal := entry.renewal) is None:
+                return await self._renew(key, entry)
+            await renewal.has_ended.wait()
+            if renewal.error:
+                raise renewal.error.with_traceback(None)
         return entry.result[1]
 
     def clear(self) -> None:
         self._entries.clear()
         self._used.clear()
 
-    async def _renew(self, key: str, entry: _Entry[T]) -> None:
+    async def _renew(self, key: str, entry: _Entry[T]) -> T:
+        read_at, renewal = self._clock(), _Renewal()
+        batch = self._take_batch(key, entry, read_at)
+        for member in batch.values():
+            member.renewal = renewal
+        try:
+            values = await self._read(list(batch))
+        except QueryCancelled:  # the client of this request has left, which the others must not notice
+            raise
+        except StoreError as error:
+            renewal.error = error
+            raise
+        else:
+            for member, value in zip(batch.values(), values, strict=True):
+                member.result = read_at, value
+            return values[0]
+        finally:
+            for member in batch.values():
+                member.renewal = None
+            renewal.has_ended.set()
+
+    def _take_batch(self, key: str, entry: _Entry[T], now: int) -> dict[str, _Entry[T]]:
+        """Return an entry, followed by the others that were used recently."""
         batch, characters = {key: entry}, len(key)
         self._used.pop(key, None)
-        for other_key in list(self._used):
-            characters += len(other_key)
-            if characters > _MAX_BATCH_CHARACTERS:
-                break
-            batch[other_key] = self._used.pop(other_key)
-        read_at = self._clock()
-        for renewed, value in zip(batch.values(), await self._read(list(batch)), strict=True):
-            renewed.result = read_at, value
-
-    def _is_current(self, entry: _Entry[T]) -> bool:
-        return entry.result is not None and 0 <= self._clock() - entry.result[0] < MAX_AGE
+        for other_key, other in list(self._used.items()):
+            if now - other.used_at > _RECENT_USE:
+                del self._used[other_key]
+            elif other.renewal is None:
+                characters += len(other_key)
+                if characters > _MAX_BATCH_CHARACTERS:
+                    break
+                batch[other_key] = self._used.pop(other_key)
+        return batch

@@ -257,3 +257,17 @@ async def test_tokens_in_use_are_renewed_with_one_read(start, clock, monkeypatch
     with pytest.raises(Unauthenticated, match="revoked"):
         await second.identify(bearer(secrets[2]))
     assert len(reads) == 1
+
+
+@pytest.mark.slow
+async def test_request_with_one_token_is_no_use_of_another(start, clock):
+    process, first_use = start(), clock.now
+    idle, active = [await process.owner.add_token(name, roles("viewer")) for name in ("idle", "active")]
+    for _ in range(2):
+        await process.identify(bearer(idle))
+    clock.now += DAY
+
+    await process.identify(bearer(active))
+
+    last_uses = {token.name: token.last_used for token in await process.owner.tokens()}
+    assert last_uses == {"idle": first_use, "active": clock.now}
