@@ -115,7 +115,7 @@ class Agent:
             self._apply_assignment()
             tasks.create_task(self._scheduler.run())
             tasks.create_task(self._readiness.run())
-            tasks.create_task(self._state.run(self._options.interval))
+            tasks.create_task(self._state.report_changes())
             tasks.create_task(self._report())
             tasks.create_task(self._target_scrapers.run(self._delivery, self._clock))
 
@@ -181,6 +181,7 @@ class Agent:
                 self._gossip.observe(points)
             if APPLICATIONS in groups:  # servers expect these points at `interval`, and otherwise call the host silent
                 own_points = self._own_points(now)
+                self._state.report()
             self._delivery.emit(self._series.replace([*points, *own_points], now), ())
             self._delivery.send_now()
 

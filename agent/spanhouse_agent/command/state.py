@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import platform
-import time
 from collections.abc import Callable, Sequence
 
 from spanhouse_agent.assignment.poller import Poller
@@ -12,7 +11,7 @@ from spanhouse_agent.checks.readiness import Readiness
 from spanhouse_agent.command.reports import OpenSeries
 from spanhouse_agent.telemetry import Attributes, Emit, Exemplar, Metric, Point
 
-_ERRORS = Metric("spanhouse.agent.errors", "{error}", "Problems with collectors and scrape targets since the start.")
+_ERRORS = Metric("spanhouse.agent.errors", "{error}", "Problems with collectors, enrolment and scrape targets.")
 _CHECK_READY = Metric("spanhouse.agent.check.ready", "", "Whether the agent can run a check that it has received.")
 _CHANGE_SECONDS = 5.0
 
@@ -29,6 +28,7 @@ class StateReporter:
         self._problems: Sequence[str] = ()
         self._errors = 0
         self._last_error: Attributes = {}
+        self._reported: object = None
 
     def count_errors(self, problems: Sequence[str]) -> None:
         """Count the present problems that are new. One that lasts counts once, however often the agent retries."""
@@ -37,20 +37,22 @@ class StateReporter:
             self._last_error = {"error.message": new_problems[0], "error.time": self._clock()}
         self._problems = problems
 
-    async def run(self, interval: float) -> None:
-        """Report at an interval in seconds, and soon after each change."""
-        reported: object = None
-        next_report = 0.0
+    def report(self) -> None:
+        """Emit the state. Call it with each regular report, so that both share a request."""
+        self._reported, now = self._summarize(), self._clock()
+        self._emit(self._series.replace(self._points(now), now), ())
+
+    async def report_changes(self) -> None:
         while True:
-            state = (self._errors, bool(self._poller.synchronized_at), dict(self._readiness.checks))
-            if state != reported or time.monotonic() >= next_report:
-                reported, next_report = state, time.monotonic() + interval
-                now = self._clock()
-                self._emit(self._series.replace(self._points(now), now), ())
-            await asyncio.sleep(min(_CHANGE_SECONDS, next_report - time.monotonic()))
+            await asyncio.sleep(_CHANGE_SECONDS)
+            if self._summarize() != self._reported:
+                self.report()
 
     def end_series(self) -> None:
         self._emit(self._series.replace([], self._clock()), ())
+
+    def _summarize(self) -> object:
+        return self._errors, bool(self._poller.synchronized_at), dict(self._readiness.checks)
 
     def _points(self, now: int) -> list[Point]:
         details: Attributes = {

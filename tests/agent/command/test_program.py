@@ -110,6 +110,15 @@ def test_each_group_of_metrics_has_its_interval(tmp_path, frequent):
 
 
 @pytest.mark.slow
+def test_unchanged_state_needs_no_request_of_its_own(tmp_path):
+    with running_collector() as collector, running_agent(tmp_path, f"--collector={collector.url}", "--interval=2s"):
+        eventually(lambda: len(collector.series(UPTIME)) >= 4)
+
+    assert len(collector.series("spanhouse.agent.errors")) == len(collector.series(UPTIME))
+    assert sum(path == "/v1/metrics" for path, _ in collector.requests) <= len(collector.series(UPTIME)) + 1
+
+
+@pytest.mark.slow
 def test_status_shows_a_wrong_key_until_it_is_replaced_with_client_certificates(tmp_path):
     authority, context = trustme.CA(), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     authority.issue_cert("127.0.0.1").configure_cert(context)
