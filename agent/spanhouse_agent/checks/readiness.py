@@ -55,8 +55,12 @@ class Readiness:
 
     def record(self, check: Check, failure: Failure | None) -> None:
         """Record the result of a real run, which also finds problems in later steps and in responses."""
-        if check.name in self.checks and self.checks[check.name].digest == check.digest:
+        known = self.checks.get(check.name)
+        if failure and failure.is_unknown and not failure.needs_correction:  # a late run, say, shows nothing
+            return
+        if known and known.digest == check.digest and known.problem != _problem(failure):
             self.checks[check.name] = CheckReadiness(check.digest, _problem(failure))
+            self._failed_dry_runs.discard(check.name)
 
     async def run(self) -> None:
         """Try the new checks, and those with a problem until it is solved."""
