@@ -110,6 +110,20 @@ def test_errors_are_counted_in_one_series(server, tmp_path):
     assert len(server.get_json("/prometheus/api/v1/series", **{"match[]": selector})["data"]) == 1
 
 
+def test_failure_stays_visible_if_a_privacy_rule_drops_its_text(tmp_path):
+    (checks := tmp_path / "checks.yaml").write_text("checks: {forbidden: {tcp: '127.0.0.2:1', interval: 1h}}")
+    (rules := tmp_path / "privacy.yaml").write_text("'*': [drop: error.message]")
+    options = f"--checks-file={checks}", f"--privacy-file={rules}", "--no-local-agent"
+    with running_server("up", tmp_path / "server", *options) as server, running_collector() as copy:
+        copy.key = "another"
+        flags = f"--collector={server.http_url}", f"--copy={copy.url}", "--location=private", "--targets=127.0.0.1"
+        with running_agent(tmp_path / "agent", *flags):
+            read = follow_agent(server, "private")
+            eventually(lambda: read()["errors"] and statuses(read()) == {"forbidden": "failed"})
+            state = read()
+    assert state["checks"][0]["reason"] == state["last_error"] == "a privacy rule has removed the text of the error"
+
+
 def test_state_of_an_earlier_agent_is_unknown(server, tmp_path):
     source = extract_earlier_source(tmp_path / "source", SIXTH_COMMIT)
     options = f"--collector={server.http_url}", "--location=old"

@@ -15,6 +15,7 @@ from spanhouse_runtime.units import MILLISECOND_NS, MINUTE_MS
 from spanhouse_monitors.nodes.agent import Agent
 
 _ERRORS, _CHECK_READY = "spanhouse.agent.errors", "spanhouse.agent.check.ready"
+_NO_TEXT = "a privacy rule has removed the text of the error"
 _SERIES = """
 SELECT series, metric, attributes['check.name'] AS name
 FROM metric_series
@@ -75,17 +76,18 @@ async def read_agent_state(reader: Reader, agent: Agent) -> AgentState:
         return AgentState()
     _, _, reported_at, errors, attributes = summary
     checks = {}
-    for metric, name, at, _, check_attributes in points:
+    for metric, name, at, is_ready, check_attributes in points:
         if metric == _CHECK_READY and at >= reported_at:  # each report has all checks, so the agent has lost the others
             check = _decode(check_attributes)
-            checks[name] = ReportedCheck(check["check.digest"].int_value, check["error.message"].string_value)
+            problem = "" if is_ready else check["error.message"].string_value or _NO_TEXT
+            checks[name] = ReportedCheck(check["check.digest"].int_value, problem)
     details = _decode(attributes)
     return AgentState(
         runtime=details["runtime"].string_value or None,
         platform=details["platform"].string_value or None,
         last_sync=details["sync.time"].int_value // MILLISECOND_NS or None,
         errors=int(errors),
-        last_error=details["error.message"].string_value or None,
+        last_error=(details["error.message"].string_value or _NO_TEXT) if errors else None,
         last_error_at=details["error.time"].int_value // MILLISECOND_NS or None,
         checks=checks,
     )
