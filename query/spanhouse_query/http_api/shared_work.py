@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Hashable, Iterator
+from collections.abc import Callable, Collection, Hashable, Iterator
 from contextlib import contextmanager
 from typing import Generic, Protocol, TypeVar
 
@@ -19,6 +19,10 @@ class SharedWork(Generic[Work]):
     def __init__(self) -> None:
         self._running: dict[Hashable, Work] = {}
         self._users: Counter[Hashable] = Counter()
+
+    @property
+    def keys(self) -> Collection[Hashable]:
+        return self._running.keys()
 
     @contextmanager
     def join(self, key: Hashable, start: Callable[[], Work]) -> Iterator[Work]:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import contextvars
 import time
+from collections import defaultdict
 from collections.abc import AsyncGenerator, Awaitable, Callable
 from dataclasses import dataclass, field
 from functools import partial
@@ -33,7 +34,7 @@ from spanhouse_query.http_api.event_stream import (
 )
 from spanhouse_query.http_api.operations import Operations
 from spanhouse_query.http_api.parameters import Duration
-from spanhouse_query.http_api.problems import Problem, invalid_parameter, problem_from_error
+from spanhouse_query.http_api.problems import Problem, invalid_parameter, problem_from_error, query_too_large
 from spanhouse_query.http_api.recent_data import RecentData
 from spanhouse_query.http_api.shared_work import SharedWork
 from spanhouse_query.http_api.tenant_queries import TenantQueries
@@ -42,6 +43,7 @@ from spanhouse_query.metrics.promql import QueryError
 _PATH = "/api/v1/metrics/stream"
 # New readers are refused while the newest evaluation has failed, so a short outage must not count for a long interval.
 _RETRY_SECONDS = 15.0
+_MAX_FEEDS = 1000  # of one tenant, because each takes turns with the queries of all users
 
 
 class SubscriptionParameters(StreamParameters):
@@ -109,7 +111,7 @@ class Subscriptions:
     operations: Operations
     stops_within: StopsWithin
     on_store_error: Callable[[str], None]
-    _feeds: SharedWork[Feed] = field(default_factory=SharedWork)
+    _feeds: defaultdict[str, SharedWork[Feed]] = field(default_factory=lambda: defaultdict(SharedWork))
 
     async def metrics_stream(self, context: RequestContext, parameters: SubscriptionParameters) -> Response:
         events = self._events(context.reader.tenant, parameters)
@@ -120,7 +122,10 @@ class Subscriptions:
         """Generate an empty chunk when the query has a result, and then its events. Raises Problem before that."""
         evaluate = partial(self._evaluate_and_count, tenant, parameters.query)
         start_feed = partial(Feed, evaluate, parameters.interval / SECOND_NS, self.stops_within)
-        with self._feeds.join((tenant, parameters.query, parameters.interval), start_feed) as feed:
+        feeds, key = self._feeds[tenant], (parameters.query, parameters.interval)
+        if key not in feeds.keys and len(feeds.keys) >= _MAX_FEEDS:
+            raise query_too_large(f"the tenant has {_MAX_FEEDS} different subscriptions; end or combine some of them")
+        with feeds.join(key, start_feed) as feed:
             if not feed.event:
                 await asyncio.wait([feed.changed])
             if feed.changed.done():
@@ -150,7 +155,9 @@ class Subscriptions:
         operations, parameters = self.operations, QueryParameters.model_validate({"query": query})
         queries = TenantQueries(operations.store, tenant, operations.settings, operations.cache)
         with queries.context(operations.clock() // MILLISECOND_NS) as context:
-            await RecentData(operations.track_query, tenant, INSTANT_QUERY.signals).store()
+            # As for a page that refreshes itself, a steady flow keeps its large inserts.
+            signals = set(INSTANT_QUERY.signals) - operations.steady_signals()
+            await RecentData(operations.track_query, tenant, signals, is_live=True).store()
             try:
                 response = await INSTANT_QUERY.bound_handler(context, parameters)
             except QueryError as error:

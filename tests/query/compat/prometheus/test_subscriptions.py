@@ -92,9 +92,9 @@ class Evaluations:
             self.outcomes.put_nowait(outcome)
         await self.outcomes.join()
 
-    async def subscribe(self):
-        parameters = SubscriptionParameters(query="up").model_copy(update={"interval": 1})
-        reader = self._subscriptions._events("shop", parameters)
+    async def subscribe(self, tenant="shop", query="up"):
+        parameters = SubscriptionParameters(query=query).model_copy(update={"interval": 1})
+        reader = self._subscriptions._events(tenant, parameters)
         await anext(reader)
         return reader
 
@@ -126,6 +126,19 @@ async def test_evaluation_stops_with_the_last_reader(monkeypatch):
     await last.aclose()
     await asyncio.wait(asyncio.all_tasks() - other_tasks, timeout=MAX_SECONDS)
     assert (evaluations.running, asyncio.all_tasks() - other_tasks) == ([], set())
+
+
+@pytest.mark.anyio
+async def test_limit_counts_the_different_subscriptions_of_one_tenant(monkeypatch):
+    monkeypatch.setattr(subscriptions, "_MAX_FEEDS", 1)
+    evaluations = Evaluations(monkeypatch)
+    evaluations.outcomes.put_nowait(1)
+    async with aclosing(await evaluations.subscribe()), aclosing(await evaluations.subscribe()):
+        with pytest.raises(Problem, match="1 different subscriptions"):
+            await evaluations.subscribe(query="down")
+        for _ in range(3):  # the first subscription takes some
+            evaluations.outcomes.put_nowait(1)
+        await (await evaluations.subscribe("billing", "down")).aclose()
 
 
 @pytest.mark.anyio
