@@ -80,7 +80,7 @@ def schemas(service):
             }
         )
         for path, item in document["paths"].items()
-        if path.startswith("/api/v1/metrics/") and "{" not in path
+        if path.startswith("/api/v1/metrics/") and "{" not in path and not path.endswith("/stream")
     }
 
 
