@@ -168,7 +168,7 @@ class Spanhouse:
                 for name, content in _read_events(response):
                     if name == "result":
                         yield _series_rows(content)
-                    elif name == "error" and on_error:
+                    elif name == "error" and on_error and content["status"] != 401:
                         on_error(ApiError(content["status"], content))
                     elif name == "error":
                         raise ApiError(content["status"], content)

@@ -48,13 +48,17 @@ class EventStream(StreamingResponse):
     """Stream that ends when its client may not read any more, also while the next event waits for a query.
 
     end: when the events end, by the monotonic clock. If the client has stopped reading, they are closed soon after.
+    revoked_event: the last one for a client that may not read any more.
     """
 
-    def __init__(self, events: AsyncGenerator[bytes, None], admission: Admission | None, end: float) -> None:
+    def __init__(
+        self, events: AsyncGenerator[bytes, None], admission: Admission | None, end: float, revoked_event: bytes = b""
+    ) -> None:
         super().__init__(events, media_type="text/event-stream", headers=_HEADERS)
         self._events = events
         self._admission = admission
         self._end = end
+        self._revoked_event = revoked_event
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         if scope["method"] == "HEAD":  # the next request of the connection would wait for the end of the events
@@ -62,15 +66,15 @@ class EventStream(StreamingResponse):
         await super().__call__(scope, receive, send)
 
     async def stream_response(self, send: Send) -> None:
-        sending = anyio.move_on_after(self._end + _LAST_EVENT_SECONDS - time.monotonic())
+        permitted = anyio.CancelScope()
         async with aclosing(self._events), anyio.create_task_group() as tasks:
             if self._admission and self._admission.access.config.is_required:
-                tasks.start_soon(_cancel_when_revoked, self._admission, sending)
-            with sending:
+                tasks.start_soon(_cancel_when_revoked, self._admission, permitted)
+            with anyio.move_on_after(self._end + _LAST_EVENT_SECONDS - time.monotonic()) as in_time, permitted:
                 await super().stream_response(send)
             tasks.cancel_scope.cancel()
-        if sending.cancelled_caught:
-            await send({"type": "http.response.body", "body": b""})
+        if permitted.cancelled_caught or in_time.cancelled_caught:
+            await send({"type": "http.response.body", "body": self._revoked_event if permitted.cancel_called else b""})
 
 
 def format_event(name: str, json: bytes | memoryview) -> bytes:

@@ -44,6 +44,7 @@ _PATH = "/api/v1/metrics/stream"
 # New readers are refused while the newest evaluation has failed, so a short outage must not count for a long interval.
 _RETRY_SECONDS = 15.0
 _MAX_FEEDS = 1000  # of one tenant, because each takes turns with the queries of all users
+_REVOKED = Problem(401, "unauthenticated", "Not signed in", "the token or session has ended, or has lost its role")
 
 
 class SubscriptionParameters(StreamParameters):
@@ -116,7 +117,8 @@ class Subscriptions:
     async def metrics_stream(self, context: RequestContext, parameters: SubscriptionParameters) -> Response:
         events = self._events(context.reader.tenant, parameters)
         await anext(events)  # a query that fails gets an error response instead of a stream
-        return EventStream(events, context.admission, parameters.deadline())
+        revoked_event = format_event("error", _REVOKED.response(_PATH).body)
+        return EventStream(events, context.admission, parameters.deadline(), revoked_event)
 
     async def _events(self, tenant: str, parameters: SubscriptionParameters) -> AsyncGenerator[bytes, None]:
         """Generate an empty chunk when the query has a result, and then its events. Raises Problem before that."""

@@ -218,12 +218,13 @@ def test_each_tenant_gets_its_new_values(server):
 def test_revoked_token_ends_only_its_own_subscriptions(server):
     clients = [client_of(server, name, "depot") for name in ("leaving", "staying")]
     first, second, staying = (clients[index].subscribe("time()", interval="1d") for index in (0, 0, 1))
+    limited = clients[0].subscribe("time()", interval="1d", lasting="1h", on_error=print)
     result = next(staying)
-    assert next(first) == next(second) == result  # one evaluation
+    assert next(first) == next(second) == next(limited) == result  # one evaluation
 
     manage(server, "tokens revoke leaving")
 
-    for subscription in (first, second):
+    for subscription in (first, second, limited):
         with pytest.raises(ApiError, match="401"):
             next(subscription)
     with closing(staying):  # it still holds the evaluation
