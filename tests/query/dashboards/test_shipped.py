@@ -196,7 +196,7 @@ def test_whole_network_has_five_minutes_and_compares_the_last_hour_with_the_day_
         (panel,) = (panel for panel in shipped_dashboards()["hosts"].panels if panel.title == title)
         results = {}
         for query in panel.queries:
-            parameters = {"query": query.expr.replace('="$host"', '=~".*"'), "time": NOW // SECOND}
+            parameters = {"query": query.expr.replace("$host", "a"), "time": NOW // SECOND}  # whichever is selected
             (series,) = service.get("/prometheus/api/v1/query", parameters, tenant=tenant)["data"]["result"]
             results[query.legend] = pytest.approx(float(series["value"][1]), rel=0.02)
         return results
@@ -204,7 +204,7 @@ def test_whole_network_has_five_minutes_and_compares_the_last_hour_with_the_day_
     assert read("CPU usage in five minutes") == {"Mean": 0.3, "Peak": 0.8}
     assert read("Memory usage in five minutes") == {"Mean": 0.4, "Peak": 0.6}
     assert read("Traffic in five minutes") == {"Received": 700, "Sent": 7}
-    assert read("Peers") == {"Last hour": 2, "Day before": 4}
+    assert read("Number of hosts") == {"Last hour": 2, "Day before": 4}
     assert read("Mean latency") == {"Last hour": 0.4, "Day before": 0.1}
     assert read("Error rate") == {"Last hour": 0.5, "Day before": 0}
 

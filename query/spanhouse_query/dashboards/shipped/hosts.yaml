@@ -152,9 +152,9 @@ panels:
   display: value
   unit: ratio
   queries:
-  - expr: avg(avg_over_time(system_cpu_utilization_ratio{host="$host", host!=""}[5m]))
+  - expr: avg(avg_over_time(system_cpu_utilization_ratio{host!=""}[5m]))
     legend: Mean
-  - expr: max(max_over_time(system_cpu_utilization_ratio{host="$host", host!=""}[5m]))
+  - expr: max(max_over_time(system_cpu_utilization_ratio{host!=""}[5m]))
     legend: Peak
 - type: gauge
   title: Memory usage in five minutes
@@ -164,9 +164,9 @@ panels:
   display: value
   unit: ratio
   queries:
-  - expr: avg(avg_over_time(system_memory_utilization_ratio{host="$host", host!=""}[5m]))
+  - expr: avg(avg_over_time(system_memory_utilization_ratio{host!=""}[5m]))
     legend: Mean
-  - expr: max(max_over_time(system_memory_utilization_ratio{host="$host", host!=""}[5m]))
+  - expr: max(max_over_time(system_memory_utilization_ratio{host!=""}[5m]))
     legend: Peak
 - type: gauge
   title: Traffic in five minutes
@@ -176,22 +176,21 @@ panels:
   display: value
   unit: By
   queries:
-  - expr: sum(increase(system_network_io_bytes_total{host="$host", host!="", direction="receive"}[5m]))
+  - expr: sum(increase(system_network_io_bytes_total{host!="", direction="receive"}[5m]))
     legend: Received
-  - expr: sum(increase(system_network_io_bytes_total{host="$host", host!="", direction="transmit"}[5m]))
+  - expr: sum(increase(system_network_io_bytes_total{host!="", direction="transmit"}[5m]))
     legend: Sent
 - type: gauge
-  title: Peers
+  title: Number of hosts
   description: The hosts that reported in the last hour, and their mean number in the 24 hours before it.
   width: 4
   height: 3
   display: value
   queries:
-  - expr: count(count by (instance) (count_over_time(spanhouse_agent_uptime_seconds{host="$host"}[1h]))) or vector(0)
+  - expr: count(count by (instance) (count_over_time(spanhouse_agent_uptime_seconds[1h]))) or vector(0)
     legend: Last hour
   - expr: >-
-      avg_over_time(count(count by (instance)
-      (count_over_time(spanhouse_agent_uptime_seconds{host="$host"}[1h])))[1d:1h] offset 1h)
+      avg_over_time(count(count by (instance) (count_over_time(spanhouse_agent_uptime_seconds[1h])))[1d:1h] offset 1h)
     legend: Day before
 - type: gauge
   title: Mean latency
