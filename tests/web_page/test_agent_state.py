@@ -6,6 +6,7 @@ from playwright.sync_api import expect
 from tests.agent.command.test_program import running_agent
 from tests.support.polling import eventually
 from tests.system.test_agent_state import put_check
+from tests.web_page.page_checks import choose
 from tests.web_page.servers import quiet_server
 
 pytestmark = pytest.mark.slow
@@ -31,6 +32,10 @@ def test_host_shows_its_agent_and_failed_checks_first(server, session, tmp_path)
         expect(agent.get_by_role("definition")).to_contain_text(["CPython 3.", "0 since the start"])
         items = agent.get_by_role("listitem")
         expect(items).to_have_count(10)
-        expect(items.first).to_contain_text("install the agent's extra `kafka`")
+        expect(items.first).to_contain_text("install the agent's extra kafka")
+        expect(items.first.locator("code")).to_have_text("kafka")
         agent.get_by_role("button", name="Show 11 checks").click()
         expect(items).to_have_count(11)
+
+        choose(session.page, "Menu of Usage in the last hour", "Show as table")
+        expect(session.page.get_by_role("table", name="Usage in the last hour").get_by_role("row")).to_have_count(12)

@@ -2,6 +2,7 @@ import { useState } from "preact/hooks";
 
 import { usePresent } from "../../api/query";
 import type { AgentAnswer } from "../../api/schemas";
+import { withCode } from "../../components/inline-code";
 import { Name } from "../../components/name";
 import { QueryContent } from "../../components/query-content";
 import { StateCounts, StateLabel } from "../../components/state";
@@ -60,7 +61,7 @@ function Checks({ agent }: { agent: AgentAnswer }) {
               <a href={link("/checks", { check: name })}>
                 <Name value={name} />
               </a>
-              {reason && <p class="quiet">{reason}</p>}
+              {reason && <p class="quiet">{withCode(reason)}</p>}
             </div>
             <StateLabel state={status} />
           </li>

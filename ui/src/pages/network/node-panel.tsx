@@ -16,6 +16,8 @@ import { RemoveNode } from "./remove-node";
 import { type NodeDetails, RESOURCES } from "./types";
 
 const MINUTE_NS = 60e9;
+/** A new host has only one or two points, which are too few for an axis. */
+const MIN_MINUTES = 10;
 
 /** A host with the reasons for its health, its last hour and its watchers. */
 export function NodePanel({ id }: { id: string }) {
@@ -83,7 +85,8 @@ function UsageChart({ id, name, history }: Pick<NodeDetails, "id" | "name" | "hi
   const lines = useMemo(() => {
     // Minutes without points are gaps in the lines.
     const byMinute = new Map(history.map((usage) => [Math.round(Number(usage.at) / MINUTE_NS), usage]));
-    const [first, last] = [Math.min(...byMinute.keys()), Math.max(...byMinute.keys())];
+    const last = Math.max(...byMinute.keys());
+    const first = Math.min(last - MIN_MINUTES, ...byMinute.keys());
     const minutes = Array.from({ length: last - first + 1 }, (_, index) => first + index);
     const times = minutes.map((minute) => minute * 60);
     return {

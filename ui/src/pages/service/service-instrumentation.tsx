@@ -3,6 +3,7 @@ import type { InstrumentationAnswer, InstrumentationFinding } from "../../api/sc
 import { Badge } from "../../components/badge";
 import { Card } from "../../components/card";
 import { EmptyState } from "../../components/empty-state";
+import { withCode } from "../../components/inline-code";
 import { QueryContent } from "../../components/query-content";
 import { plural } from "../../format";
 import { link } from "../../state/location";
@@ -49,7 +50,7 @@ function Finding({ title, text, count, remedy, example_trace, example_span }: In
       <div class="card-body">
         <p>{text}</p>
         <p>
-          <strong>Remedy:</strong> {remedy.split("`").map((part, index) => (index % 2 ? <code key={part}>{part}</code> : part))}
+          <strong>Remedy:</strong> {withCode(remedy)}
         </p>
       </div>
     </article>
