@@ -24,8 +24,8 @@ pytestmark = pytest.mark.slow
 
 TRACE_ID = "d9ed5abfdb652728601f0ea59f1bfac0"
 FAILING = "retries in 5"
-QUERY = re.compile(r"^    (curl (?:-G |-o \S+ )?'?http://127.0.0.1:8080/(?!.* -[HX] ).*)", re.MULTILINE)
 # The requests with a placeholder or a file cannot run as they are written.
+QUERY = re.compile(r"^    (curl (?:-G |-o \S+ )?'?http://127.0.0.1:8080/(?!.* -[HX] |.*/ID$).*)", re.MULTILINE)
 WITH_HEADER = re.compile(
     r"^    (curl (?=.*-H )(?!.*(?:/ID/|/FINGERPRINT/| @)).*http://127.0.0.1:8080/.*)", re.MULTILINE
 )
