@@ -38,7 +38,7 @@ _QUEUE = _Kind(
     "its messages have no spans: use --find-jobs with Python 3.12 or newer. To continue the sender's trace instead, "
     "call peers.inject in the sender, and start a CONSUMER span with the context of peers.extract in the receiver",
     "aiomqtt django-q2 nats-py paho-mqtt procrastinate pulsar-client pyzmq saq stomp-py taskiq websockets",
-    r"\b(?:task|job|work|message) queue\b|\bbackground (?:tasks|jobs)\b|\b(?:mqtt|stomp|nats) client\b",
+    r"\b(?:task|job|work|message) queues?\b|\bbackground (?:tasks|jobs)\b|\b(?:mqtt|stomp|nats) client\b",
     has_jobs=True,
 )
 _USER_INTERFACE = _Kind(

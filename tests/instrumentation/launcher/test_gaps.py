@@ -18,6 +18,7 @@ from tests.instrumentation.running import environment, run
         ("other", "Summary: A fast WSGI server", "probably its requests have no server spans"),
         ("other", "Summary: A MySQL driver\nRequires-Dist: urllib3; extra == 'test'", "probably its queries"),
         ("other", "Summary: A task queue\nRequires-Dist: redis>=5", "probably its messages have no spans"),
+        ("other", "Summary: Simple task queues", "probably its messages have no spans"),
         ("other", "Summary: An HTTP client\nRequires-Dist: urllib3>=2", None),
         ("other", "Summary: Parses dates", None),
         ("Valkey", "", None),
