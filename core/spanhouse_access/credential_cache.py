@@ -84,8 +84,8 @@ class _Cache(Generic[T]):
             oldest_key, _ = self._entries.popitem(last=False)
             self._used.pop(oldest_key, None)
         # The age counts up to the request. Otherwise a read that takes longer than MAX_AGE would serve nobody else.
-        asked_at = entry.used_at = self._clock()
-        while entry.result is None or not asked_at - MAX_AGE < entry.result[0] <= self._clock():
+        request_time = entry.used_at = self._clock()
+        while entry.result is None or not request_time - MAX_AGE < entry.result[0] <= self._clock():
             if (renewal := entry.renewal) is None:
                 return await self._renew(key, entry)
             await renewal.has_ended.wait()
