@@ -69,6 +69,7 @@ class SpanRecord:
             "operation": span.name,
             "kind": KINDS[span.kind],
             "status": STATUSES[span.status.code],
+            "sent_status": STATUSES[span.status.code],
             "duration": span.end_time_unix_nano - span.start_time_unix_nano,
             "trace_id": span.trace_id.hex(),
             "span_id": span.span_id.hex(),
