@@ -35,6 +35,9 @@ def read_answers(server, trace_id, end, sent_at):
         assert expected.encode() in body, (route, body)
         if path not in _NOT_COMPARED:
             answers[route] = read_json(body.decode(), sent_at)
+        if path == "/api/v1/service-map":
+            for edge in answers[route]["edges"]:
+                del edge["exemplars"][1:]  # the typical call changes when its hour or day is rolled up
     return answers
 
 
