@@ -139,7 +139,7 @@ def test_few_statements_read_all_traces_however_many_parts_there_are(tenant, mes
     assert tenant.match([MINUTE], max_spans=100) == whole
 
     is_limited = Counter("s.trace_id BETWEEN" in sql for sql in tenant.statements if "spans_v2" in sql)
-    assert is_limited[True] > 30
+    assert is_limited[True] >= 30  # two for each part of 100 spans
     assert is_limited[False] <= most
 
 

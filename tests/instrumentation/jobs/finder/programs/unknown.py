@@ -131,7 +131,7 @@ def unknown_command():
 
 def flood():
     def tick(number):
-        if number % 500 == 499:
+        if 200 <= number < 210:  # sampling has begun, and the slow jobs have not used up the rate of failures
             raise KeyError(number)
 
     oven.work(*[(tick, number) for number in range(5000)])
