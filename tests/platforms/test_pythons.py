@@ -18,8 +18,8 @@ NEWEST = ["3.14", "3.15", "3.14t"]
 LIBRARIES = ["anyio", "flask", "hypothesis", "psutil", "pytest", "pytest-timeout", "requests", "trustme", "uvicorn"]
 # Patterns of files. The other tests need the server or more libraries, which not all of these Pythons can install.
 AGENT_TESTS = "assignment/test_* checks/test_* command/test_options delivery/test_* gossip/test_* scrapers/test_*"
-INSTRUMENTATION_TESTS = "test_* export/test_http* export/test_s* sampling/test_[ost]* spans/test_*"
-TESTS_WITH_GRPC = "concurrency/test_* export/test_* logs/test_* resource/test_* sampling/test_*"
+INSTRUMENTATION_TESTS = "test_[!r]* export/test_http* export/test_s* sampling/test_[ost]* spans/test_*"
+TESTS_WITH_GRPC = "test_r* concurrency/test_* export/test_* logs/test_* resource/test_* sampling/test_*"
 
 
 def install_python(version):
