@@ -128,7 +128,7 @@ def test_unknown_service_and_path_are_reported(session: BrowserSession) -> None:
 @pytest.mark.parametrize(
     ("page_path", "paths"),
     [
-        ("/", ["/api/v1/incidents?", "/api/v1/services?", "/api/v1/queues?", "/api/v1/service-map/incoming?"]),
+        ("/", ["/api/v1/incidents?", "/api/v1/service-map/incoming?", "/api/v1/services?", "/api/v1/queues?"]),
         ("/map", ["/api/v1/service-map?"]),
     ],
 )
@@ -139,7 +139,5 @@ def test_first_page_requests_its_data_first_and_uses_the_responses(session, page
     resources = page.evaluate("performance.getEntriesByType('resource').map((entry) => entry.name)")
     urls = [url for url in resources if "/api/v1/" in url]
 
-    first_urls = urls[: len(paths)]
-    for path in paths:
-        (url,) = {url for url in urls if path in url}
-        assert url in first_urls
+    for path, first_url in zip(paths, urls, strict=False):
+        assert {url for url in urls if path in url} == {first_url}
