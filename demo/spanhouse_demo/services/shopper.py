@@ -25,7 +25,7 @@ def step(status: int, method: str, path: str, json: dict[str, Any] | None = None
     """Send a request to the demo shop's web pages. Raises RuntimeError for an unexpected HTTP status."""
     response = requests.request(method, f"http://{peer('storefront')}{path}", json=json, timeout=TIMEOUT_SECONDS)
     if response.status_code != status:
-        raise RuntimeError(f"{method} {path}: {response.status_code} instead of {status}: {response.text[:200]}")
+        raise RuntimeError(f"{method} {path}: status {response.status_code} instead of {status}")
 
 
 def browse(visit: Visit) -> None:
