@@ -139,5 +139,5 @@ def test_first_page_requests_its_data_first_and_uses_the_responses(session, page
     resources = page.evaluate("performance.getEntriesByType('resource').map((entry) => entry.name)")
     urls = [url for url in resources if "/api/v1/" in url]
 
-    for path, first_url in zip(paths, urls, strict=False):
+    for path, first_url in zip(paths, urls[: len(paths)], strict=True):
         assert {url for url in urls if path in url} == {first_url}
