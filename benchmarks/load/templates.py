@@ -50,13 +50,17 @@ class IdMask(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class RequestTemplate:
-    """An encoded request, the positions of its ids and timestamps, and the ids of its spans."""
+    """An encoded request, the positions of its ids and timestamps, and the ids of its spans.
+
+    distinct_ids: without the equal copies of a span. A copy from another resource is not equal.
+    """
 
     body: Bytes
     trace_ids: Positions
     span_ids: Positions
     timestamps: Positions
     own_ids: NDArray[np.uint64]
+    distinct_ids: NDArray[np.uint64]
 
     @property
     def spans(self) -> int:
@@ -73,7 +77,7 @@ class RequestTemplate:
     def fingerprint(self, mask: IdMask) -> Fingerprint:
         """Return the fingerprint of the request that `render` returns for the same mask."""
         # The native module stores equal copies of a span once.
-        ids = (np.unique(self.own_ids) if native.is_available() else self.own_ids) ^ mask.span_id.view("<u8")[0]
+        ids = (self.distinct_ids if native.is_available() else self.own_ids) ^ mask.span_id.view("<u8")[0]
         return Fingerprint(len(ids), int(np.bitwise_xor.reduce(ids)), int(ids.sum(dtype=np.uint64)))
 
 
@@ -121,7 +125,7 @@ def create_template(workload: Workload, spans: Sequence[ExportedSpan]) -> Reques
     for span in spans:
         by_resource[span.resource].append(span.message)
     body = bytearray()
-    trace_ids, span_ids, timestamps, own_ids = (list[int]() for _ in range(4))
+    trace_ids, span_ids, timestamps, own_ids, distinct_ids = (list[int]() for _ in range(5))
     for index, messages in by_resource.items():
         resource = encode_resource(workload.resources[index])
         scope_size = len(_SCOPE) + sum(len(message.body) for message in messages)
@@ -133,14 +137,17 @@ def create_template(workload: Workload, spans: Sequence[ExportedSpan]) -> Reques
             trace_ids += (offset + position for position in message.trace_ids)
             span_ids += (offset + position for position in message.span_ids)
             timestamps += (offset + position for position in message.timestamps)
-            own_ids.append(int.from_bytes(message.body[message.span_ids[0] :][:8], "little"))
             body += message.body
+        ids = [int.from_bytes(message.body[message.span_ids[0] :][:8], "little") for message in messages]
+        own_ids += ids
+        distinct_ids += set(ids)
     return RequestTemplate(
         np.frombuffer(bytes(body), np.uint8),
         _byte_positions(trace_ids, 16),
         _byte_positions(span_ids, 8),
         _byte_positions(timestamps, 8),
         np.array(own_ids, np.uint64),
+        np.array(distinct_ids, np.uint64),
     )
 
 

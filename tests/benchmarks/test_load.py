@@ -39,7 +39,7 @@ def test_stored_spans_match_fingerprint_of_requests(tmp_path):
     with run_spanhouse(directory=tmp_path, idle_seconds=0.2) as target:
         fingerprints = []
         target.wait_until_idle()
-        for scenario in (Scenario("hostile", "SDK", "gRPC"), Scenario("mesh", "gateway", "HTTP", "gzip")):
+        for scenario in (Scenario("hostile", "SDK", "gRPC"), Scenario("hostile", "gateway", "HTTP", "gzip")):
             requests = scenario.requests(cycle=2000, spans=4000, seed=len(fingerprints))
             result = measure_throughput(target, requests, scenario.transport, gzip=scenario.gzip)
             assert result.cpu_seconds > 0
