@@ -12,7 +12,7 @@ x-logging: &logging
     max-file: "5"
 
 x-spanhouse: &spanhouse
-  image: spanhouse:0.5.0
+  image: spanhouse:0.6.0
   restart: unless-stopped
   init: true
   read_only: true

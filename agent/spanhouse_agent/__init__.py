@@ -1,3 +1,3 @@
 """The agent of Spanhouse, which reports the metrics of its host and runs checks."""
 
-__version__ = "0.5.0"
+__version__ = "0.6.0"

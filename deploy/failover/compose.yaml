@@ -3,7 +3,7 @@
 name: spanhouse-failover
 
 x-spanhouse: &spanhouse
-  image: spanhouse:0.5.0
+  image: spanhouse:0.6.0
   # Only server-1 builds the image. Two builds that write the same tag at once can fail.
   pull_policy: never
   restart: unless-stopped

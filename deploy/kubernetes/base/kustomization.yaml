@@ -20,4 +20,4 @@ configMapGenerator:
   - SPANHOUSE_PUBLIC_OTLP_URL=http://collector.spanhouse.svc:4318
 images:
 - name: spanhouse
-  newTag: 0.5.0
+  newTag: 0.6.0

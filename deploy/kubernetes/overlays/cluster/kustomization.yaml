@@ -39,7 +39,7 @@ configMapGenerator:
   - config/ready.sh
 images:
 - name: spanhouse
-  newTag: 0.5.0
+  newTag: 0.6.0
 - name: docker.io/clickhouse/clickhouse-server
   newTag: "26.12"
 - name: docker.io/clickhouse/clickhouse-keeper

@@ -12,4 +12,4 @@ configMapGenerator:
   - SPANHOUSE_AGENT_LOCATION=kubernetes
 images:
 - name: spanhouse
-  newTag: 0.5.0
+  newTag: 0.6.0
