@@ -20,6 +20,7 @@ THIRD_COMMIT = "080b59c00cbab759fd20976f87147dc0b67a1395"
 FOURTH_COMMIT = "94147316ad9bca4e948514b77742b96f30486dab"
 FIFTH_COMMIT = "5be426ae1e486a368a9a3290bcf1bafe5338b838"  # has the same product as the release commit b60eb45e
 SIXTH_COMMIT = "0ec608641727b73fe7d6ab21d965277acc5c6954"
+SEVENTH_COMMIT = "f1cc60581b8103a9b34b35ad1a6bdebe7ce36bd7"
 
 
 def extract_earlier_source(directory: Path, commit: str = FIRST_COMMIT) -> str:

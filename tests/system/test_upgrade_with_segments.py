@@ -13,6 +13,7 @@ from tests.support.earlier_version import (
     FIRST_COMMIT,
     FOURTH_COMMIT,
     SECOND_COMMIT,
+    SEVENTH_COMMIT,
     SIXTH_COMMIT,
     THIRD_COMMIT,
     extract_earlier_source,
@@ -42,6 +43,8 @@ RELEASES = {
     "fifth-blocks": (FIFTH_COMMIT, "spanhouse-fifth-native"),
     "sixth-views": (SIXTH_COMMIT, None),
     "sixth-blocks": (SIXTH_COMMIT, "spanhouse-sixth-native"),
+    "seventh-views": (SEVENTH_COMMIT, None),
+    "seventh-blocks": (SEVENTH_COMMIT, "spanhouse-seventh-native"),
 }
 COMMITS_WITHOUT_LOGS = (FIRST_COMMIT, SECOND_COMMIT)
 FIRST_FLAGS = ("--no-self-metrics", "--no-self-tracing", "--metrics-segment-age=200ms")

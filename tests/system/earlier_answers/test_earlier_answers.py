@@ -14,6 +14,7 @@ from tests.support.command import running_server
 from tests.support.earlier_version import (
     FIFTH_COMMIT,
     FOURTH_COMMIT,
+    SEVENTH_COMMIT,
     SIXTH_COMMIT,
     extract_earlier_source,
     provide_earlier_native,
@@ -29,6 +30,7 @@ from tests.system.earlier_answers.shop import Environment
 # The commit and the build cache of each release, the newest first. After a release, add it, and give its version to
 # the table `unreleased` in `differences.toml`.
 RELEASES = {
+    "0.6.0": (SEVENTH_COMMIT, "spanhouse-seventh-native"),
     "0.5.0": (SIXTH_COMMIT, "spanhouse-sixth-native"),
     "0.4.0": (FIFTH_COMMIT, "spanhouse-fifth-native"),
     "0.3.0": (FOURTH_COMMIT, "spanhouse-fourth-native"),
