@@ -39,8 +39,8 @@ PROJECT_FILES = (
 NATIVE_FILES = ("Cargo.*", "pyproject.toml", "*.pyi", "src/**/*.rs")
 # The messages of native/build_backend start with this. The other output of a build is that of the compiler.
 PROGRESS_PREFIX = "spanhouse-native: "
-# The server runs neither on a newer Python nor on a free-threaded one.
-RUNS_SERVER = "import sys; sys.exit(sys.version_info >= (3, 15) or 't' in sys.abiflags)"
+# This script also runs on other Pythons, so that it can get the one of the server, which is not free-threaded.
+RUNS_SERVER = "import sys; sys.exit(sys.version_info[:2] != (3, 14) or 't' in sys.abiflags)"
 REDUCED_MODE = (
     "Without its native module, Spanhouse runs in the reduced mode, which is slower and has other alerts and answers."
 )
@@ -162,7 +162,7 @@ def create_environment(environment: Environment) -> None:
     report(f"Creating {environment.directory.name} with Python {sys.version.split()[0]}")
     create_with_uv(environment, sys.executable)
     if not environment.runs_server():
-        report("Some dependencies do not support this Python yet; getting Python 3.14 with uv")
+        report("The server does not run on this Python; getting Python 3.14 with uv")
         try:
             run(environment.uv, "python", "install", "--no-bin", "3.14")
             python = read_output(environment.uv, "python", "find", "--system", "--managed-python", "3.14+gil")
@@ -260,7 +260,7 @@ def build_native_wheel(environment: Environment, profile: str, download: str) ->
     # The build tools get a directory of their own, because uv locks the environment while it installs other packages.
     directory = environment.directory / "native"
     shutil.rmtree(directory, ignore_errors=True)
-    environment.install("--target", directory, *PINNED_WHEELS, environment.write_pins("maturin", "backports-zstd"))
+    environment.install("--target", directory, *PINNED_WHEELS, environment.write_pins("maturin"))
     variables = {
         "MATURIN_PEP517_ARGS": f"--profile={profile}",
         "NATIVE_BUILD": "required",

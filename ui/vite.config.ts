@@ -3,15 +3,6 @@ import { defineConfig } from "vite";
 // The query service that `npm run dev` uses.
 const service = "http://127.0.0.1:8080";
 
-// Vitest needs `Map.groupBy` to print failed tests, and Node.js 20 lacks it.
-if (!("groupBy" in Map)) Object.assign(Map, { groupBy });
-
-function groupBy<Item, Key>(items: Iterable<Item>, keyOf: (item: Item) => Key): Map<Key, Item[]> {
-  const groups = new Map<Key, Item[]>();
-  for (const item of items) groups.set(keyOf(item), [...(groups.get(keyOf(item)) ?? []), item]);
-  return groups;
-}
-
 // Without these, a page needs up to 50 small scripts, which take turns on six connections.
 const SCRIPT_GROUPS = [
   { name: "frame", tags: ["$initial" as const] },

@@ -25,7 +25,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     container:
-      image: python:3.11-bookworm  # Debian, because Ubuntu lacks chromium-headless-shell
+      image: python:3.14-bookworm  # Debian, because Ubuntu lacks chromium-headless-shell
       options: --init --shm-size=2g  # init reaps the children of servers that tests kill
     steps:
     - uses: actions/checkout@v5
@@ -40,12 +40,11 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        python: ["3.11", "3.12", "3.13", "3.14"]
         part: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12]
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     container:
-      image: python:${{ matrix.python }}-bookworm
+      image: python:3.14-bookworm
       options: --init --shm-size=2g
     steps:
     - uses: actions/checkout@v5
@@ -72,7 +71,7 @@ jobs:
         fetch-depth: 0
     - uses: actions/setup-python@v6
       with:
-        python-version: "3.13"
+        python-version-file: .python-version
     # .ci/install needs Debian, so tests whose programs are missing are skipped.
     - run: make install test-release PART=${{ matrix.part }}/12
 
@@ -88,7 +87,7 @@ jobs:
         fetch-depth: 0
     - uses: actions/setup-python@v6
       with:
-        python-version: "3.13"
+        python-version-file: .python-version
     - run: sudo apt-get update && sudo apt-get install --yes nginx-light
     - run: make install test-cluster
 

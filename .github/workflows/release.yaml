@@ -19,7 +19,7 @@ jobs:
       run: grep -Fx "version = \"${GITHUB_REF_NAME#v}\"" pyproject.toml
     - uses: actions/setup-python@v6
       with:
-        python-version: "3.13"
+        python-version-file: .python-version
     - run: make wheel
     - run: rm -f dist/spanhouse_native-*  # the next job builds it for older C libraries too
     - uses: actions/upload-artifact@v5
@@ -39,7 +39,7 @@ jobs:
     - uses: actions/checkout@v5
     - uses: actions/setup-python@v6
       with:
-        python-version: "3.11"
+        python-version-file: .python-version
     - uses: PyO3/maturin-action@v1
       with:
         args: --release --manifest-path native/Cargo.toml --out dist

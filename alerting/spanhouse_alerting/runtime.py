@@ -6,7 +6,6 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
-from typing import TypeVar
 
 from spanhouse_query.interface.tenant_data import QueryCache, QueryConfig, TenantQueries
 from spanhouse_runtime.priority import Priority
@@ -28,8 +27,6 @@ from spanhouse_alerting.snapshots import Snapshot, SnapshotThread
 from spanhouse_alerting.standby.member import GroupConfiguration, GroupMember
 from spanhouse_alerting.state import TenantState
 from spanhouse_alerting.stored_receivers import add_receivers
-
-T = TypeVar("T")
 
 _EVALUATING_TENANTS = 2
 # A request is given up when the lease ends, so none begins shortly before that.
@@ -102,7 +99,7 @@ class Runtime:
     def may_send(self) -> bool:
         return self.sending_seconds >= _MIN_LEASE_SECONDS
 
-    async def compute(self, tenant: str, function: Callable[[Snapshot], T]) -> T:
+    async def compute[T](self, tenant: str, function: Callable[[Snapshot], T]) -> T:
         """Call a function with a snapshot of a tenant, outside the event loop."""
         state = self.journal.states.get(tenant) or TenantState()
         return await self._thread.run(function, state, self.config(tenant).router, self.options.clock())

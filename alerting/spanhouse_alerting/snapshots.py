@@ -7,13 +7,10 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextvars import copy_context
 from dataclasses import dataclass
-from typing import TypeVar
 from weakref import WeakKeyDictionary
 
 from spanhouse_alerting.routing.router import Router
 from spanhouse_alerting.state import TenantState
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,7 +32,7 @@ class SnapshotThread:
         self._executor = ThreadPoolExecutor(1, "alerting")
         self._latest_copies: WeakKeyDictionary[TenantState, TenantState] = WeakKeyDictionary()
 
-    async def run(self, function: Callable[[Snapshot], T], state: TenantState, router: Router, now: int) -> T:
+    async def run[T](self, function: Callable[[Snapshot], T], state: TenantState, router: Router, now: int) -> T:
         """Call a function with a copy of a state. If it has begun, a cancellation does not stop it."""
         copy = state.copy()
 

@@ -5,11 +5,9 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import Any, Protocol, TypeVar, cast
+from typing import Any, Protocol, cast
 
 from spanhouse_alerting.record import Record
-
-R = TypeVar("R", bound=Record)
 
 
 class Index(Protocol):
@@ -17,9 +15,6 @@ class Index(Protocol):
 
     def update(self, previous: Any, record: Any, /) -> None:
         """Replace a version. `previous` is None for a new record, and `record` for one that has expired."""
-
-
-IndexT = TypeVar("IndexT", bound=Index)
 
 
 @dataclass(slots=True)
@@ -38,10 +33,10 @@ class TenantState:
         self._tables: defaultdict[str, _Table] = defaultdict(_Table)
         self.revision = 0
 
-    def __getitem__(self, record_type: type[R]) -> Mapping[str, R]:
+    def __getitem__[R: Record](self, record_type: type[R]) -> Mapping[str, R]:
         return self._tables[record_type.kind].records
 
-    def index(self, record_type: type[Record], index_type: type[IndexT]) -> IndexT:
+    def index[IndexT: Index](self, record_type: type[Record], index_type: type[IndexT]) -> IndexT:
         """Return an index, which is built at the first call and then kept current."""
         table = self._tables[record_type.kind]
         if index_type not in table.indexes:

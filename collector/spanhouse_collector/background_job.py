@@ -4,14 +4,12 @@ from __future__ import annotations
 
 import time
 from collections.abc import Awaitable, Callable, Mapping
-from typing import Any, ClassVar, Protocol, TypeVar
+from typing import Any, ClassVar, Protocol
 
 import anyio
 from prometheus_client import Counter, Gauge
 from spanhouse_runtime.periodic import Job
 from spanhouse_storage import QueryLimits, QueryTooLarge, Store
-
-T = TypeVar("T")
 
 _MAX_SLICES = 1024
 _STANDBY_SECONDS = 0.25
@@ -58,7 +56,7 @@ class DatabaseTask:
     async def _execute(self, sql: str, **parameters: Any) -> None:
         await self._store.queries.execute(sql, parameters, settings=self._settings, limits=self._limits)
 
-    async def _run_in_slices(self, run: Callable[..., Awaitable[T]], sql: str, **parameters: Any) -> list[T]:
+    async def _run_in_slices[T](self, run: Callable[..., Awaitable[T]], sql: str, **parameters: Any) -> list[T]:
         """Run an SQL statement on slices of its data, and double their number until each fits into memory.
 
         Raises QueryTooLarge if 1,024 slices are not enough. run: `_rows` or `_execute`.

@@ -6,15 +6,12 @@ from collections import OrderedDict
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
-from typing import Generic, TypeVar
 
 import anyio
 from spanhouse_storage import QueryCancelled, StoreError
 
 from spanhouse_access.tokens import Token, Tokens
 from spanhouse_access.users import User, Users
-
-T = TypeVar("T")
 
 MAX_AGE = 3000
 """Milliseconds until a process notices a change of another. Open streams need one more second."""
@@ -56,7 +53,7 @@ class _Renewal:
 
 
 @dataclass(slots=True)
-class _Entry(Generic[T]):
+class _Entry[T]:
     """result: when the last read began, and its value."""
 
     result: tuple[int, T] | None = None
@@ -64,7 +61,7 @@ class _Entry(Generic[T]):
     renewal: _Renewal | None = None
 
 
-class _Cache(Generic[T]):
+class _Cache[T]:
     """LRU cache whose entries expire.
 
     The read of one key also renews the others that are in use. So 200 open streams, each of which checks its token

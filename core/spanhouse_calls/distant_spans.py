@@ -198,7 +198,7 @@ class DistantSpans:
         arrivals = np.union1d(arrivals, self._surroundings)
         bounds = {"first": max(0, first), "last": last, "arrived": max(3600, int(arrivals[0]))}
         columns = await self._read(_CATALOG.substitute(arrivals=times_sql(arrivals)), bounds)
-        rows = _Catalog(**columns | {"is_long": columns["is_long"] != 0}) if columns else _EMPTY_CATALOG
+        rows = _Catalog(**{**columns, "is_long": columns["is_long"] != 0}) if columns else _EMPTY_CATALOG
         self.catalog = LoadedCatalog(rows, range(first, last + 1), arrivals)
 
 

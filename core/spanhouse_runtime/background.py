@@ -6,14 +6,12 @@ import asyncio
 import logging
 from collections.abc import Callable, Coroutine
 from contextlib import AsyncExitStack
-from typing import Any, TypeVar
+from typing import Any
 
 logger = logging.getLogger("spanhouse")
 
-T = TypeVar("T")
 
-
-def start_task(work: Coroutine[Any, Any, T], name: str) -> asyncio.Task[T]:
+def start_task[T](work: Coroutine[Any, Any, T], name: str) -> asyncio.Task[T]:
     """Start a task whose failure is logged at once. Its owner ends it with `stop_tasks`."""
     task = asyncio.create_task(work, name=name)
     task.add_done_callback(_log_failure)
@@ -37,7 +35,7 @@ class BackgroundTasks:
         self._stack = stack
         self._stop_seconds = stop_seconds
 
-    def start(self, work: Coroutine[Any, Any, T], name: str) -> asyncio.Task[T]:
+    def start[T](self, work: Coroutine[Any, Any, T], name: str) -> asyncio.Task[T]:
         task = start_task(work, name)
         self._stack.push_async_callback(lambda: stop_tasks(task, seconds=self._stop_seconds()))
         return task

@@ -3,15 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 import anyio
 
-A = TypeVar("A")
-B = TypeVar("B")
 
-
-async def run_all(awaitables: Sequence[Awaitable[A]]) -> list[A]:
+async def run_all[A](awaitables: Sequence[Awaitable[A]]) -> list[A]:
     """Run awaitables concurrently, and return their results in order. The first error cancels the other awaitables."""
     results: dict[int, A] = {}
 
@@ -27,7 +24,7 @@ async def run_all(awaitables: Sequence[Awaitable[A]]) -> list[A]:
     return [results[number] for number in range(len(awaitables))]
 
 
-async def run_both(first: Awaitable[A], second: Awaitable[B]) -> tuple[A, B]:
+async def run_both[A, B](first: Awaitable[A], second: Awaitable[B]) -> tuple[A, B]:
     """Run two awaitables with results of different types concurrently. An error in one cancels the other."""
     awaitables: list[Awaitable[Any]] = [first, second]
     results = await run_all(awaitables)

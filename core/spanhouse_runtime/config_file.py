@@ -7,7 +7,7 @@ from abc import abstractmethod
 from collections.abc import Iterable, Sequence
 from difflib import get_close_matches
 from pathlib import Path
-from typing import Annotated, Any, Self, TypeAlias, TypeVar, cast, get_args, get_origin
+from typing import Annotated, Any, Self, TypeAlias, cast, get_args, get_origin
 
 import yaml
 from pydantic import (
@@ -98,8 +98,6 @@ def _is_list_of_texts(annotation: object) -> bool:
     return not (isinstance(item, type) and issubclass(item, BaseModel))
 
 
-Model = TypeVar("Model", bound=Section)
-
 Location: TypeAlias = tuple[str | int, ...]
 Problem: TypeAlias = tuple[Location, str]
 """The keys and indexes that lead to a value, and what is wrong with it."""
@@ -123,7 +121,7 @@ Duration = Annotated[
 """Milliseconds, which files write as `1h30m`."""
 
 
-def read_document(path: Path, model: type[Model]) -> Model:
+def read_document[Model: Section](path: Path, model: type[Model]) -> Model:
     """Read a YAML file. Validators find its directory in their context, as `directory`. Raises InvalidFile."""
     try:
         content = path.read_bytes()
@@ -132,7 +130,9 @@ def read_document(path: Path, model: type[Model]) -> Model:
     return parse_document(content, model, str(path), path.parent)
 
 
-def parse_document(content: bytes | str, model: type[Model], name: str, directory: Path | None = None) -> Model:
+def parse_document[Model: Section](
+    content: bytes | str, model: type[Model], name: str, directory: Path | None = None
+) -> Model:
     """Parse YAML or JSON. All scalars are strings until the model converts them, so the label `no` stays `no`."""
     try:
         roots = _compose(content)
@@ -190,7 +190,7 @@ def _read_again(path: Path | None) -> tuple[list[yaml.Node], InvisibleCharacters
     try:
         content = path.read_bytes() if path else b""
         return _compose(content), InvisibleCharacters(content)
-    except (OSError, yaml.YAMLError):  # it has changed in the meantime
+    except OSError, yaml.YAMLError:  # it has changed in the meantime
         return [], InvisibleCharacters("")
 
 

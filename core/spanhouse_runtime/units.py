@@ -5,13 +5,12 @@ from __future__ import annotations
 import re
 import time
 from fractions import Fraction
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     import numpy as np
     from numpy.typing import NDArray
 
-_Integers = TypeVar("_Integers", int, "NDArray[np.int64]")
 
 MINUTE_S = 60
 HOUR_S = 60 * MINUTE_S
@@ -46,12 +45,12 @@ _SIZE = re.compile(r"([0-9]+(?:\.[0-9]+)?)\s*([kmgt]?i?b|[kmgt]i)?", re.IGNORECA
 _SIZE_UNITS_LOWERCASE = {name.lower().removesuffix("b"): size for name, size in _SIZE_UNITS.items()}
 
 
-def ceil_div(dividend: _Integers, divisor: _Integers | int) -> _Integers:
+def ceil_div[Integers: (int, NDArray[np.int64])](dividend: Integers, divisor: Integers | int) -> Integers:
     """Divide and round up. `math.ceil` would need a float, which cannot hold a time in nanoseconds exactly."""
     return -(-dividend // divisor)
 
 
-def round_up(value: _Integers, step: _Integers | int) -> _Integers:
+def round_up[Integers: (int, NDArray[np.int64])](value: Integers, step: Integers | int) -> Integers:
     """Return the lowest multiple of a step that is at least the value."""
     return ceil_div(value, step) * step
 

@@ -9,15 +9,13 @@ Rollups, PromQL and metric queries use this rule, so that they agree on increase
 
 from __future__ import annotations
 
-from typing import Any, Generic, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
-T = TypeVar("T")
 
-
-class CounterPoint(NamedTuple, Generic[T]):
+class CounterPoint[T](NamedTuple):
     """Data points of a cumulative counter as arrays, or one as SQL expressions. start: since when it counts."""
 
     ts: T

@@ -111,7 +111,7 @@ def _check(function: str, body: bytes, times: range) -> Any:
 
     try:
         return getattr(spanhouse_native, function)(body, max(0, times.start), max(0, times.stop))
-    except (ValueError, RuntimeError):
+    except ValueError, RuntimeError:
         return None
 
 

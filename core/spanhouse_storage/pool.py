@@ -8,7 +8,7 @@ from collections import deque
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any
 
 import anyio
 import anyio.lowlevel
@@ -39,8 +39,6 @@ from spanhouse_storage.span_source import SpanSource
 from spanhouse_storage.spare_space import SpareSpace
 from spanhouse_storage.sql import settings_clause, split_long_arrays
 from spanhouse_storage.tenant_filter import TenantFilter
-
-T = TypeVar("T")
 
 _KILL = "KILL QUERY WHERE Settings['log_comment'] = {query:String} ASYNC"
 _KILL_PREFIX = "KILL QUERY WHERE startsWith(Settings['log_comment'], {prefix:String}) SYNC"
@@ -306,7 +304,7 @@ class QueryPool:
 
         await self._run(write, limits)
 
-    async def _run(
+    async def _run[T](
         self, run: Callable[[Client, dict[str, Any]], T], limits: QueryLimits | None, *, is_read: bool = False
     ) -> T:
         query_id = f"{self._query_prefix}-{uuid.uuid4().hex}"
@@ -336,7 +334,7 @@ class QueryPool:
             raise query_failure
         return results[0]
 
-    def _share_shard_failure(
+    def _share_shard_failure[T](
         self, run: Callable[[Client, dict[str, Any]], T], sql: str
     ) -> Callable[[Client, dict[str, Any]], T]:
         """Let a query fail at once if another one finds a shard down while it waits, because that can take seconds."""
@@ -349,7 +347,7 @@ class QueryPool:
 
         return run_unless_failed
 
-    def _name_failed_shard(
+    def _name_failed_shard[T](
         self, run: Callable[[Client, dict[str, Any]], T], client: Client, settings: dict[str, Any]
     ) -> T:
         try:

@@ -111,7 +111,7 @@ class SecretKeys:
 
         try:
             return key.cipher().decrypt(base64.b64decode(encoded), _associated_data(column, row)).decode()
-        except (InvalidTag, ValueError):
+        except InvalidTag, ValueError:
             message = f"{column.describe(row)} was changed after the key {key_id} encrypted it; restore a backup"
             raise UnreadableSecret(message, key_id) from None
 

@@ -236,7 +236,7 @@ class ServerEngine:
         )
 
 
-def _body(statement: bytes, file: BinaryIO) -> Generator[bytes, None, None]:
+def _body(statement: bytes, file: BinaryIO) -> Generator[bytes]:
     yield statement
     while chunk := file.read(_CHUNK_BYTES):
         yield chunk

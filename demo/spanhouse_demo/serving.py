@@ -21,7 +21,7 @@ LOOPBACK = "127.0.0.1"
 _KEEP_ALIVE_SECONDS = 75
 
 
-def serve_wsgi(app: "Flask") -> None:
+def serve_wsgi(app: Flask) -> None:
     """Run a WSGI application as a service of the demo shop until SIGTERM."""
     lifeline.handle_shutdown()
     logging.basicConfig(level=logging.INFO)
@@ -30,7 +30,7 @@ def serve_wsgi(app: "Flask") -> None:
     server.serve_forever()
 
 
-def serve_asgi(app: "ASGIApp") -> None:
+def serve_asgi(app: ASGIApp) -> None:
     """Run an ASGI application as a service of the demo shop until SIGTERM."""
     lifeline.handle_shutdown()
     config = uvicorn.Config(app, log_level="info", timeout_keep_alive=_KEEP_ALIVE_SECONDS, timeout_graceful_shutdown=1)
@@ -39,10 +39,10 @@ def serve_asgi(app: "ASGIApp") -> None:
         asyncio.run(server.serve(sockets=[listener]))
 
 
-def with_network_delay(app: "ASGIApp") -> "ASGIApp":
+def with_network_delay(app: ASGIApp) -> ASGIApp:
     """Return an application that holds requests back during a network delay, before their server span begins."""
 
-    async def delayed_app(scope: "Scope", receive: "Receive", send: "Send") -> None:
+    async def delayed_app(scope: Scope, receive: Receive, send: Send) -> None:
         if scope["type"] == "http" and NETWORK_DELAY.is_active:
             await asyncio.sleep(DELAY_SECONDS)
         await app(scope, receive, send)

@@ -6,25 +6,22 @@ from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from operator import itemgetter
-from typing import TypeAlias, TypeVar
-
-T = TypeVar("T")
 
 FOREVER = 1 << 62
-Timeline: TypeAlias = Sequence[tuple[int, T]]
+type Timeline[T] = Sequence[tuple[int, T]]
 """The times at which a value changes, each with the new value. The first time is 0."""
-Period: TypeAlias = tuple[int, int, T]
+type Period[T] = tuple[int, int, T]
 """Start, exclusive end and value."""
 
 _TIME = itemgetter(0)
 
 
-def change_at(timeline: Timeline[T], time: int) -> tuple[int, T]:
+def change_at[T](timeline: Timeline[T], time: int) -> tuple[int, T]:
     """Return the start of the value that holds at a time, and the value."""
     return timeline[bisect_right(timeline, time, key=_TIME) - 1]
 
 
-def periods(timeline: Timeline[T], start: int = 0, end: int = FOREVER) -> Iterator[Period[T]]:
+def periods[T](timeline: Timeline[T], start: int = 0, end: int = FOREVER) -> Iterator[Period[T]]:
     """Yield the periods of a timeline, cut to a time range."""
     for since, value in reversed(timeline):
         if since < end:
@@ -34,7 +31,7 @@ def periods(timeline: Timeline[T], start: int = 0, end: int = FOREVER) -> Iterat
             end = since
 
 
-def combine(labelled: Iterable[Period[str]], decide: Callable[[Mapping[str, int]], T]) -> Timeline[T]:
+def combine[T](labelled: Iterable[Period[str]], decide: Callable[[Mapping[str, int]], T]) -> Timeline[T]:
     """Return the timeline of a function of how many periods with each label cover a time."""
     events = [(0, "", 0)]
     for start, end, label in labelled:

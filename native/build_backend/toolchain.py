@@ -12,22 +12,16 @@ import re
 import shutil
 import subprocess
 import sys
+import tarfile
 import tempfile
 import tomllib
 import urllib.request
 import zipfile
 from collections.abc import Iterator
+from compression import zstd
 from contextlib import contextmanager
 from pathlib import Path
 from typing import NamedTuple
-
-if sys.version_info >= (3, 14):
-    import tarfile
-
-    from compression import zstd
-else:
-    from backports import zstd
-    from backports.zstd import tarfile  # before Python 3.11.4, the standard module has no filters
 
 _PINS = Path(__file__).with_name("toolchain.json")
 _CHANNEL = "https://conda.anaconda.org/conda-forge"

@@ -23,5 +23,5 @@ pub fn is_equal(left: &[u8], right: &[u8]) -> bool {
 /// Returns all complete groups of eight bytes.
 #[inline(always)]
 fn words(text: &[u8]) -> impl Iterator<Item = u64> {
-    text.chunks_exact(8).map(|word| u64::from_ne_bytes(word.try_into().unwrap_or_default()))
+    text.as_chunks().0.iter().copied().map(u64::from_ne_bytes)
 }

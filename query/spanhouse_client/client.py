@@ -154,7 +154,7 @@ class Spanhouse:
 
     def subscribe(
         self, query: str, *, on_error: Callable[[ApiError], object] | None = None, **parameters: Any
-    ) -> Generator[Rows, None, None]:
+    ) -> Generator[Rows]:
         """Generate the series of a PromQL query at each `interval`. Their `meta` has `warnings` and `infos`.
 
         on_error: gets the error of a later evaluation, and the subscription continues. By default the error is raised.

@@ -9,12 +9,11 @@ from __future__ import annotations
 import time
 from collections.abc import Callable
 from datetime import timedelta
-from typing import Any, TypeVar
+from typing import Any
 
 from spanhouse_client.client import ApiError, Spanhouse
 from spanhouse_client.trace import Trace
 
-T = TypeVar("T")
 WITHIN = 15.0
 _POLL_INTERVAL = 0.25
 
@@ -91,7 +90,7 @@ def expect_trace(spanhouse: Spanhouse, trace_id: str, shape: str, *, within: flo
     return _poll(find_trace, within)
 
 
-def _poll(find: Callable[[], tuple[T | None, str]], seconds: float) -> T:
+def _poll[T](find: Callable[[], tuple[T | None, str]], seconds: float) -> T:
     """Call `find` repeatedly until it returns a value, and return that value.
 
     find: function that returns a value or None, and the reason why there is no value yet.

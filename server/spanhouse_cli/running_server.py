@@ -127,7 +127,7 @@ def find_local_server(data_dir: Path) -> Server | None:
     certificate = Path(content["tls_cert"]) if content.get("tls_cert") else None
     try:
         return Server(address, certificate, (data_dir / "owner.token").read_text("ascii").strip(), is_owner=True)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return Server(address, certificate, _read_token_variable())
 
 

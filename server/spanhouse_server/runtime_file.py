@@ -27,6 +27,6 @@ def read(path: Path) -> dict[str, Any] | None:
     """Return the content of the file, or None if it is missing or invalid. A killed server leaves it behind."""
     try:
         content = json.loads(path.read_text("utf-8"))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
     return content if isinstance(content, dict) else None

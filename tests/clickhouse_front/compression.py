@@ -8,9 +8,9 @@ import zlib
 from contextlib import suppress
 from typing import IO, Protocol, cast
 
-from tests.support.zstandard import zstd
+from compression import zstd
 
-with suppress(ImportError):  # from Python 3.14, the driver neither installs nor requests it
+with suppress(ImportError):  # the driver neither installs nor requests it
     import lz4.frame
 
 from tests.clickhouse_front.errors import CANNOT_DECOMPRESS, NOT_IMPLEMENTED, QueryError

@@ -10,8 +10,7 @@ from typing import Any
 import pytest
 from clickhouse_connect.driver.client import Client
 from clickhouse_connect.driver.exceptions import DatabaseError
-
-from tests.support.zstandard import zstd
+from compression import zstd
 
 pytestmark = pytest.mark.slow
 

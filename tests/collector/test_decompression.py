@@ -2,12 +2,11 @@ import gzip
 import random
 
 import pytest
+from compression import zstd
 from hypothesis import given
 from hypothesis import strategies as st
 from spanhouse_collector.errors import MalformedRequest, PayloadTooLarge, UnsupportedMediaType
 from spanhouse_collector.transports.decompression import decompress
-
-from tests.support.zstandard import zstd
 
 MIB = 1 << 20
 COMPRESS = {"gzip": gzip.compress, "zstd": zstd.compress}

@@ -8,6 +8,7 @@ import zlib
 
 import grpc
 import pytest
+from compression import zstd
 from grpc import aio
 from grpc_health.v1 import health_pb2, health_pb2_grpc
 from grpc_reflection.v1alpha.proto_reflection_descriptor_database import ProtoReflectionDescriptorDatabase
@@ -15,7 +16,6 @@ from spanhouse_collector.signals import TRACES
 
 from tests.collector.conftest import EXPORT
 from tests.support.spans import request, span
-from tests.support.zstandard import zstd
 
 pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 

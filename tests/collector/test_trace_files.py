@@ -3,6 +3,7 @@ import json
 from contextlib import suppress
 
 import pytest
+from compression import zstd
 from google.protobuf.json_format import ParseDict
 from hypothesis import given
 from hypothesis import strategies as st
@@ -15,7 +16,6 @@ from spanhouse_collector.transports.collector_files import is_packed, unpack, un
 from spanhouse_collector.transports.otlp_json import request_from_json, request_to_json
 
 from tests.collector.traces import request_body, traces_from_json
-from tests.support.zstandard import zstd
 
 START = 1_750_000_000_123_456
 TRACE_ID, SPAN_ID, PARENT_ID = "00000000000000000d1ce0000000beef", "00000000000000b2", "00000000000000a1"

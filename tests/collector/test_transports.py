@@ -7,13 +7,13 @@ from pathlib import Path
 
 import grpc
 import pytest
+from compression import zstd
 from google.rpc.status_pb2 import Status
 from grpc import aio
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceResponse
 
 from tests.collector.traces import request_body
 from tests.support.spans import request, span
-from tests.support.zstandard import zstd
 
 pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 

@@ -88,7 +88,8 @@ def test_documented_build_keeps_the_healthcheck(name):
 
 def test_base_image_has_a_supported_python(instructions):
     _, image = instructions[0]
-    assert re.fullmatch(r"PYTHON_IMAGE=docker\.io/library/python:3\.1[123]-slim-\w+", image)
+    version = (DEPLOY.parent / ".python-version").read_text().strip()
+    assert image.startswith(f"PYTHON_IMAGE=docker.io/library/python:{version}-slim-")
 
 
 def test_images_of_other_projects_name_their_registry():

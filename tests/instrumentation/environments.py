@@ -2,25 +2,14 @@
 
 import fcntl
 import hashlib
-import os
 import subprocess
 import sys
 from pathlib import Path
 
-from tests.support.programs import NOT_INSTALLED, require_program, skip_or_fail
+from tests.support.programs import require_program
 
 ROOT = Path(__file__).parents[2]
 _CACHE = ROOT / "build/test-environments"
-_NEWER_PYTHON = ROOT / "build/newer-python/bin/python"
-
-
-def require_newer_python():
-    """Return the path of Python 3.12 or newer. TEST_NEWER_PYTHON names another one than that of `.ci/install`."""
-    if python := os.environ.get("TEST_NEWER_PYTHON"):
-        return python
-    if sys.version_info >= (3, 12):
-        return sys.executable
-    return _NEWER_PYTHON if _NEWER_PYTHON.exists() else skip_or_fail(f"Python 3.12 or newer{NOT_INSTALLED}")
 
 
 def create_environment(requirements, python=sys.executable):

@@ -102,7 +102,7 @@ def test_shipped_versions_are_tested_versions(file, python):
 
 
 def test_cluster_installation_only_lacks_the_embedded_engine():
-    assert pinned_versions(SERVER, "3.13").keys() - pinned_versions(CLUSTER, "3.13").keys() == {
+    assert pinned_versions(SERVER, "3.14").keys() - pinned_versions(CLUSTER, "3.14").keys() == {
         "chdb",
         "chdb-core",
         "pandas",

@@ -51,8 +51,8 @@ def programs(tmp_path):
 
 
 @pytest.mark.slow
-def test_newest_working_python_is_selected(checkout, programs):
-    write_script(programs / "python3.13", "echo 'command not found' >&2; exit 127")
+def test_broken_python_is_passed_over(checkout, programs):
+    write_script(programs / "python3.14", "echo 'command not found' >&2; exit 127")
     write_script(programs / "python3.12", f'exec {sys.executable} "$@"')
     write_script(programs / "python3.11", f'exec {sys.executable} "$@"')
     assert make(checkout, "--file=choice.mk", "choice", path=f"{programs}").stdout == "python3.12\n"
@@ -68,7 +68,7 @@ def test_missing_python_is_reported(checkout, programs):
     write_script(programs / "python3", "exit 1")
     result = make(checkout, "install", path=f"{programs}")
     assert result.returncode != 0
-    assert "Spanhouse needs Python 3.11 or newer" in result.stderr
+    assert "The installation needs Python 3.11 or newer" in result.stderr
     assert "make PYTHON=" in result.stderr
 
 

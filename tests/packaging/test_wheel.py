@@ -43,6 +43,9 @@ def fetch(url):
     try:
         with open_url(url) as response:
             return response.read()
+    except urllib.error.HTTPError as error:
+        error.close()
+        return None
     except (urllib.error.URLError, ConnectionError):
         return None
 

@@ -99,6 +99,13 @@ async def test_request_with_upgrade_offer_keeps_its_body(headers, body):
         assert (await reader.readuntil(b"|")).endswith(b"\r\n\r\nPOST /v1/traces spans|")
 
 
+@pytest.mark.parametrize("hosts", [b"", b"Host: x\r\nHost: x\r\n"], ids=["missing", "repeated"])
+async def test_host_header_can_be_missing_or_repeated(hosts):
+    async with connect() as (_, reader, writer):
+        writer.write(b"GET / HTTP/1.1\r\n%sConnection: close\r\n\r\n" % hosts)
+        assert (await reader.read()).startswith(b"HTTP/1.1 200")
+
+
 async def test_pipelined_requests_with_upgrade_offers_are_answered_in_order():
     headers = b"Connection: Upgrade\r\nUpgrade: h2c\r\nContent-Length: 1\r\n\r\n"
     async with connect() as (_, reader, writer):

@@ -35,15 +35,14 @@ def extract_earlier_source(directory: Path, commit: str = FIRST_COMMIT) -> str:
             f"`git fetch --unshallow`: {archive.stderr.decode()}"
         )
     with tarfile.open(fileobj=io.BytesIO(archive.stdout)) as files:
-        files.extraction_filter = getattr(tarfile, "data_filter", None)  # since Python 3.11.4
         files.extractall(directory)
     installed = directory / "installed"
     version = tomllib.loads((directory / "pyproject.toml").read_text())["project"]["version"]
     (installed / f"spanhouse-{version}.dist-info").mkdir(parents=True)
     (installed / f"spanhouse-{version}.dist-info/METADATA").write_text(f"Name: spanhouse\nVersion: {version}\n")
     (installed / "spanhouse_native.py").write_text("raise ModuleNotFoundError('spanhouse_native')\n")
-    if sys.version_info >= (3, 14):  # versions up to 0.3.0 import a backport that exists only for older Pythons
-        (installed / "backports.py").write_text("from compression import zstd\n")
+    # Versions up to 0.3.0 import a backport that exists only for older Pythons.
+    (installed / "backports.py").write_text("from compression import zstd\n")
     parents = {package.parents[1] for package in directory.glob("*/spanhouse_*/__init__.py")}
     return os.pathsep.join(map(str, [installed, *sorted(parents)]))
 

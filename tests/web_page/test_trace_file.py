@@ -5,6 +5,7 @@ import json
 import time
 
 import pytest
+from compression import zstd
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
 from playwright.sync_api import expect
 from spanhouse_collector.transports.otlp_json import request_to_json
@@ -12,7 +13,6 @@ from spanhouse_query.http_api.middleware import MAX_TRACE_FILE
 
 from tests.support.polling import eventually
 from tests.support.spans import CLIENT, MILLISECOND, SERVER, request, span
-from tests.support.zstandard import zstd
 from tests.web_page.conftest import exception_event
 from tests.web_page.page_checks import fits, violations
 

@@ -1,8 +1,8 @@
 # Runs tools/install.py with the first interpreter that works. `make PYTHON=…` selects one.
-PYTHONS = $(if $(PYTHON),"$(PYTHON)",python3.14 python3.13 python3.12 python3.11 python3 python python3.15 $(BIN)/python)
+PYTHONS = $(if $(PYTHON),"$(PYTHON)",python3.14 python3 python python3.15 python3.13 python3.12 python3.11 $(BIN)/python)
 IS_USABLE := import sys, venv, ensurepip; sys.exit(sys.version_info < (3, 11))
 USABLE_PYTHON = $(shell for p in $(PYTHONS); do "$$p" -c '$(IS_USABLE)' >/dev/null 2>&1 && { echo "$$p"; break; }; done)
-NO_PYTHON = Spanhouse needs Python 3.11 or newer with the venv and ensurepip modules (tried: $(PYTHONS)). \
+NO_PYTHON = The installation needs Python 3.11 or newer with the venv and ensurepip modules (tried: $(PYTHONS)). \
 	Install one, or name it: make PYTHON=/path/to/python3.14
 PIP_INSTALL = $(BIN)/python tools/install.py --venv $(VENV) pip
 TOOLS := install-tools

@@ -86,7 +86,8 @@ class Check:
         try:
             expect = Expectations(**_known_fields(Expectations, document.get("expect") or {}))
             steps = tuple(map(cls.parse, document.get("steps") or ()))
-            check = cls(**_known_fields(cls, document) | {"expect": expect, "steps": steps})
+            values: dict[str, Any] = _known_fields(cls, document) | {"expect": expect, "steps": steps}
+            check = cls(**values)
             base_type, _, features = check.type.partition(" with ")
             if not min(check.interval_ms, check.timeout_ms, check.offset_ms + 1) > 0:
                 raise ValueError("its interval and timeout must be above 0")

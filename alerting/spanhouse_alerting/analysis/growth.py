@@ -86,7 +86,7 @@ def find_growth(highs: Floats, lows: Floats, min_hours: int = MIN_HOURS) -> list
     if is_fall[clean_ups - 1].any() and is_explained:
         return long_term
     growths = long_term + list(_follow_periods(highs, lows, clean_ups))
-    return _add_line(growths, highs, lows, start=clean_ups.max(initial=0))
+    return _add_line(growths, highs, lows, start=int(clean_ups.max(initial=0)))
 
 
 def hours_until_full(

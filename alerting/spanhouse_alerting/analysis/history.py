@@ -41,7 +41,7 @@ class History:
             return self._sampling_weights() / 4  # of a Poisson distribution, whatever its mean
         if self.counts is None:
             return np.zeros(expected.size)
-        events = np.fmax(self.counts, 1)
+        events: Floats = np.fmax(self.counts, 1)
         if self.kind == "ratio":
             return 1 / (4 * events)
         return expected / events  # single durations are assumed to deviate by twice their mean

@@ -10,7 +10,7 @@ from spanhouse_storage import QueryPool
 
 from spanhouse_alerting.commits.encoding import RecordDecoder, encode_key
 from spanhouse_alerting.commits.tables import CHANGES, IS_VALID, USER_CHANGES
-from spanhouse_alerting.state import R
+from spanhouse_alerting.record import Record
 
 # A row is retired after it has ended, so earlier retirements need not be read.
 _MAY_BE_IN_RANGE = """
@@ -38,7 +38,7 @@ ORDER BY at, version, key LIMIT 1 BY key, version, batch
 """
 
 
-async def read_history(
+async def read_history[R: Record](
     pool: QueryPool,
     decoder: RecordDecoder,
     tenant: str,

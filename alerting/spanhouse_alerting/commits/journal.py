@@ -19,7 +19,6 @@ from spanhouse_alerting.commits.encoding import RecordDecoder
 from spanhouse_alerting.commits.history import read_history
 from spanhouse_alerting.commits.tables import LEASE, Tables
 from spanhouse_alerting.record import Record
-from spanhouse_alerting.state import R
 
 
 class LeaseLost(Exception):
@@ -173,7 +172,7 @@ class Journal:
         await confirm_and_retire(self._maintenance_pool, self._clock())
         await self._lease.delete_old_epochs(self._maintenance_pool)  # last, because unconfirmed changes need them
 
-    async def history(
+    async def history[R: Record](
         self,
         tenant: str,
         record_type: type[R],

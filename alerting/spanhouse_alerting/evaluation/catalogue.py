@@ -116,8 +116,8 @@ async def read_series_version(context: RequestContext) -> SeriesVersion:
 
 async def _find_end(context: RequestContext, signal: Signal) -> float:
     writes = context.reader.store.write_count(SEEN_TABLES[signal])
-    end: int
-    end, known_writes = context.cache.get(("newest", signal), tuple) or (0, None)
+    cached: tuple[int, int | None] = context.cache.get(("newest", signal), tuple) or (0, None)
+    end, known_writes = cached
     if writes is not None and writes == known_writes:
         return end
     if end > context.reader.now // MILLISECOND_NS - _ACTIVE_SPANS:

@@ -197,7 +197,7 @@ class Round:
                     is_missing = partial(missing_data.is_missing, inputs)
                     expand, was_true = partial(self._expand, call, job), create_previous_check(job, evaluate)
                     self.alerts.observe(Observation(job, result, is_missing, was_true, expand, roles))
-            except (StoreUnavailable, WorkerCancelled):
+            except StoreUnavailable, WorkerCancelled:
                 raise
             except Exception as error:  # of any kind, because it must not affect other rules
                 _fail(job, error)

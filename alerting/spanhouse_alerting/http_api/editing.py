@@ -4,18 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
 from functools import wraps
-from typing import TypeAlias, TypeVar
 
 from spanhouse_query.interface.tenant_data import RequestContext
 
 from spanhouse_alerting.service import Alerting
 
-P = TypeVar("P")
-A = TypeVar("A")
-_Handler: TypeAlias = Callable[[Alerting, RequestContext, P], Awaitable[A]]
+type _Handler[P, A] = Callable[[Alerting, RequestContext, P], Awaitable[A]]
 
 
-def edits_configuration(handler: _Handler[P, A]) -> _Handler[P, A]:
+def edits_configuration[P, A](handler: _Handler[P, A]) -> _Handler[P, A]:
     """In a group, run a handler only on a primary that has all earlier changes, and one at a time."""
 
     @wraps(handler)

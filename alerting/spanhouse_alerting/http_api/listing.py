@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Hashable
 from operator import attrgetter
-from typing import Self, TypeVar
+from typing import Self
 
 from anyio import to_thread
 from pydantic import Field, model_validator
@@ -17,8 +17,6 @@ from spanhouse_alerting.service import Alerting
 
 MAX_VERSIONS = 20_000
 """The most versions of records that one query reads from the history."""
-
-R = TypeVar("R", bound=Record)
 
 
 class ListParameters(Parameters):
@@ -54,7 +52,7 @@ class EnvironmentListParameters(ListParameters):
         return not self.environment or not environments or self.environment in environments
 
 
-async def list_records(
+async def list_records[R: Record](
     alerting: Alerting,
     tenant: str,
     record_type: type[R],

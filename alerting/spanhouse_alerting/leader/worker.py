@@ -8,7 +8,6 @@ import time
 from collections.abc import Callable, Sequence
 from contextlib import AsyncExitStack, nullcontext, suppress
 from functools import partial
-from typing import TypeVar
 
 from anyio import to_thread
 from spanhouse_runtime.periodic import Job
@@ -38,7 +37,6 @@ from spanhouse_alerting.runtime import Runtime
 from spanhouse_alerting.state import TenantState
 
 logger = logging.getLogger("spanhouse.alerts")
-T = TypeVar("T")
 
 _MAX_PAUSE = 5000
 _MIN_PAUSE = 100
@@ -139,7 +137,7 @@ class TenantWorker:
             raise
         self._has_advanced = True
 
-    async def _compute(self, changes: Sequence[Record], function: Callable[[TenantState], T]) -> T:
+    async def _compute[T](self, changes: Sequence[Record], function: Callable[[TenantState], T]) -> T:
         """Call a function outside the event loop, with a copy of the state that has the uncommitted changes.
 
         What users store meanwhile starts another round.

@@ -30,7 +30,7 @@ def _parse_time(text: object) -> int:
 def _parse_range(text: object, example: str, names: Mapping[str, int] | None = None) -> tuple[int, int]:
     try:
         ends = [names[end] if names else int(end) for end in str(text).lower().split(":", 1)]
-    except (KeyError, ValueError):
+    except KeyError, ValueError:
         raise ValueError(f"{text!r} is not a value or a range such as {example}") from None
     first, last = ends[0], ends[-1]
     # Negative days count from the end of the month. The range must also be in order in February.
@@ -49,7 +49,7 @@ def _parse_days(text: object) -> tuple[int, int]:
 def _check_location(name: str) -> str:
     try:
         _time_zone(name)
-    except (ZoneInfoNotFoundError, ValueError, OSError):
+    except ZoneInfoNotFoundError, ValueError, OSError:
         raise ValueError(f"{name!r} is not a time zone such as Europe/Berlin") from None
     return name
 

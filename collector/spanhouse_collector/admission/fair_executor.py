@@ -9,12 +9,8 @@ import asyncio
 from collections import defaultdict, deque
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
-from typing import ParamSpec, TypeVar
 
 from anyio import to_thread
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 _SIZE_LIMITS = (1 << 18, 1 << 22)
 
@@ -29,7 +25,9 @@ class FairExecutor:
     def __init__(self) -> None:
         self._lanes: defaultdict[tuple[object, int], _Lane] = defaultdict(_Lane)
 
-    async def run(self, tenant: str, size: int, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
+    async def run[**P, T](
+        self, tenant: str, size: int, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs
+    ) -> T:
         """Call `function` in a worker thread and return its result. size: bytes of the body that it processes."""
         lane = self._lanes[function, sum(size > limit for limit in _SIZE_LIMITS)]
         async with lane.turn(tenant):

@@ -126,7 +126,7 @@ class Censor:
                 members = json.loads(text[prefix.end() :], object_pairs_hook=Members)
             except json.JSONDecodeError:
                 return self._pairs(text, depth, in_body=True)
-            except (ValueError, RecursionError):  # valid JSON, but with thousands of digits or levels
+            except ValueError, RecursionError:  # valid JSON, but with thousands of digits or levels
                 return MASK
             result = self.value(None, members, (), "line", depth - _LINE_DEPTH)
             return text if result == members else prefix[0] + _to_json(result) + text[len(text.rstrip("\r\n")) :]

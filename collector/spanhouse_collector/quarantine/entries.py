@@ -144,6 +144,6 @@ def _list_files(directory: Path) -> list[Path]:
 def _read_metadata(path: Path) -> dict[str, Any]:
     try:
         metadata = json.loads(path.read_bytes())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return {}
     return metadata if isinstance(metadata, dict) else {}

@@ -2,19 +2,14 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Callable
+from compression import zstd
 from typing import Protocol
 
 from isal import isal_zlib
 from spanhouse_runtime.varint import decode_varint
 
 from spanhouse_collector.errors import MalformedRequest, PayloadTooLarge, RequestError, UnsupportedMediaType
-
-if sys.version_info >= (3, 14):
-    from compression import zstd
-else:
-    from backports import zstd
 
 ENCODINGS = ("identity", "gzip", "zstd")
 

@@ -110,7 +110,7 @@ def _columns(frame: JsonObject) -> dict[str, list[Any]]:
             columns = zip(frame["schema"]["fields"], frame["data"]["values"], strict=False)
             return {str(field["name"]): _list(values) for field, values in columns}
         return {str(field["name"]): _list(field["values"]) for field in frame.get("fields", ())}
-    except (LookupError, TypeError):
+    except LookupError, TypeError:
         return {}
 
 

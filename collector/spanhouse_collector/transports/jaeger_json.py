@@ -178,6 +178,6 @@ def _nanoseconds(microseconds: Any, field: str, repairs: Repairs) -> int:
     try:
         number = microseconds if isinstance(microseconds, int) else float(microseconds or 0)
         return int(number) * 1000 + round((number - int(number)) * 1000)
-    except (ValueError, TypeError, OverflowError):
+    except ValueError, TypeError, OverflowError:
         add_repair(repairs, field, microseconds)
         return 0

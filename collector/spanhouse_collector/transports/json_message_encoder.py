@@ -200,7 +200,7 @@ def _pack_integers(items: Sequence[Any], struct_format: str) -> bytes | None:
             return None
         try:
             batches.append(struct.pack(f"<{len(batch)}{struct_format}", *map(int, batch)))
-        except (ValueError, struct.error):
+        except ValueError, struct.error:
             return None
     return b"".join(batches)
 
@@ -226,5 +226,5 @@ def _is_exact_double(value: Any) -> bool:
     """Return whether a number keeps all its digits as a 64-bit float."""
     try:
         return Decimal(repr(float(value))) == Decimal(str(value))
-    except (ValueError, TypeError, ArithmeticError):
+    except ValueError, TypeError, ArithmeticError:
         return False

@@ -59,7 +59,7 @@ def text_field_encoder(tag: bytes) -> Encoder:
     def encode(value: Any, repairs: Repairs) -> bytes:
         try:
             content: bytes = value.encode()
-        except (AttributeError, UnicodeEncodeError):
+        except AttributeError, UnicodeEncodeError:
             if value is None:
                 return b""
             try:
@@ -102,7 +102,7 @@ def to_text(value: Any, repairs: Repairs) -> str:
 def _encode_text(value: Any, repairs: Repairs) -> bytes:
     try:
         return value.encode()  # type: ignore[no-any-return]
-    except (AttributeError, UnicodeEncodeError):
+    except AttributeError, UnicodeEncodeError:
         return to_text(value, repairs).encode()
 
 

@@ -337,5 +337,5 @@ def from_calendar(year: int, month: int, day: int, seconds: int, zone: tzinfo | 
 def in_zone(name: str, time: Time) -> Time:
     try:
         return Time(time.nanoseconds, None if name == "Local" else ZoneInfo(name or "UTC"))
-    except (KeyError, ValueError, OSError):
+    except KeyError, ValueError, OSError:
         raise ValueError(f"the time zone {name!r} is unknown") from None

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path, PurePosixPath
-from typing import IO, Annotated, Any, NamedTuple, TypeVar
+from typing import IO, Annotated, Any, NamedTuple
 from zipfile import ZIP_DEFLATED, ZIP_STORED, BadZipFile, ZipFile, ZipInfo
 
 from pydantic import Field, TypeAdapter, ValidationError
@@ -23,7 +23,6 @@ from spanhouse_storage.config import MIB
 from spanhouse_storage.errors import StoreError
 from spanhouse_storage.migrations import known_migrations
 
-T = TypeVar("T")
 Report = Callable[[str], None]
 SettingRows = Mapping[str, Sequence[Mapping[str, Any]]]
 
@@ -165,7 +164,7 @@ class Archive:
             raise BackupError(f"{self.path} is damaged, incomplete or not a backup of Spanhouse: {error}") from error
 
 
-def _parse(name: str, text: bytes, content_type: type[T]) -> T:
+def _parse[T](name: str, text: bytes, content_type: type[T]) -> T:
     try:
         return TypeAdapter(content_type).validate_json(text, strict=True)
     except ValidationError as error:

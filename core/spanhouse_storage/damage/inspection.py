@@ -133,7 +133,7 @@ class Inspection:
     def _read_rows(self, table: str, directory: str) -> int:
         try:
             return int((find_table_directories(self._engine)[table] / directory / "count.txt").read_bytes())
-        except (KeyError, OSError, ValueError):
+        except KeyError, OSError, ValueError:
             return 0
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from spanhouse_storage.config import QueryLimits
 from spanhouse_storage.deletion.selection import Selection
@@ -17,8 +17,6 @@ from spanhouse_storage.errors import StoreUnavailable
 from spanhouse_storage.pool import QueryPool
 from spanhouse_storage.rows import select_rows
 from spanhouse_storage.sql import literal
-
-T = TypeVar("T")
 
 LIMITS = QueryLimits(seconds=3600, threads=1)
 OF_TENANT = "tenant = {tenant:String}"
@@ -63,7 +61,7 @@ class Mutations:
             partitions[row["partition"]].append(row["key_hash"])
         return [(partition, batch) for partition, hashes in partitions.items() for batch in self.batches(hashes)]
 
-    def batches(self, values: Sequence[T]) -> Iterator[list[T]]:
+    def batches[T](self, values: Sequence[T]) -> Iterator[list[T]]:
         return (list(values[start : start + self.batch_size]) for start in range(0, len(values), self.batch_size))
 
     async def delete_in(self, table: str, partition: str, condition: str) -> None:

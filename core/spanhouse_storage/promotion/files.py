@@ -104,7 +104,7 @@ class PromotionFiles:
     def _read(self, name: str) -> Any:
         try:
             return json.loads((self.directory / name).read_bytes())
-        except (FileNotFoundError, NotADirectoryError):
+        except FileNotFoundError, NotADirectoryError:
             return None
         except (OSError, ValueError) as error:
             raise StoreError(f"cannot read {self.directory / name}: {error}") from error

@@ -180,7 +180,8 @@ class Move:
         self._store.telemetry_gate.is_open = not plan.is_awaited(self._progress.steps)
 
     def _save(self, **changes: Any) -> None:
-        progress = replace(self._progress, **{"error": ""} | changes)
+        changes.setdefault("error", "")
+        progress = replace(self._progress, **changes)
         self._files.write_progress(progress)
         self._progress = progress
 

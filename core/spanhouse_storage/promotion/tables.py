@@ -72,7 +72,6 @@ def key_literal(hexadecimal: str, type_name: str) -> str:
 
 async def read_tables(pool: QueryPool) -> dict[str, Table]:
     rows = (await pool.rows(_TABLES, {"shard_database": pool.layout.shard_database})).rows
-    return {
-        row["name"]: Table(**row | {"key": _SEPARATOR.split(row["key"]), "ttl": TtlRules.parse(row["ttl"]).expiry})
-        for row in rows
-    }
+    for row in rows:
+        row.update(key=_SEPARATOR.split(row["key"]), ttl=TtlRules.parse(row["ttl"]).expiry)
+    return {row["name"]: Table(**row) for row in rows}

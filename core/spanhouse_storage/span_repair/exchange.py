@@ -72,7 +72,7 @@ class TableExchange:
         async with renewing(self._lease):
             try:
                 await self._repair()
-            except (NoSpace, DiskFull):
+            except NoSpace, DiskFull:
                 async with holding(self._lease_pool, DELETION_LEASE):
                     await _drop_unused_copy(self._pool, self._layout)
                 raise

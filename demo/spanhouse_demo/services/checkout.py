@@ -45,7 +45,7 @@ def outside() -> requests.Session:
 
 
 @cache
-def bank() -> "grpc.UnaryUnaryMultiCallable[Struct, Struct]":
+def bank() -> grpc.UnaryUnaryMultiCallable[Struct, Struct]:
     """Return the payment service's gRPC method, whose address is not known when this module is imported."""
     channel = grpc.insecure_channel(peer("payment"), options=[("grpc.enable_retries", 0)])
     return channel.unary_unary(

@@ -82,7 +82,7 @@ class _ProgramTracer(trace.Tracer):
 
     def __init__(self, instrumenting_module_name: str, *args: Any, **kwargs: Any) -> None:
         _program_scopes.add(instrumenting_module_name)
-        self._arguments = (instrumenting_module_name, *args), kwargs
+        self._arguments: tuple[tuple[Any, ...], dict[str, Any]] = (instrumenting_module_name, *args), kwargs
         self._provider: Any = None
         self._tracer: Any = None
 

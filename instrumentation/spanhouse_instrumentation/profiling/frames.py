@@ -13,7 +13,7 @@ from __future__ import annotations
 import gc
 import inspect
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from itertools import accumulate, chain, compress, islice, repeat, starmap, takewhile, tee
 from operator import attrgetter, methodcaller, not_
 from types import AsyncGeneratorType, CodeType, CoroutineType, GeneratorType
@@ -24,7 +24,7 @@ Position = tuple[CodeType, int | None]  # a function and its current line
 
 _ONE_CALL = [()]  # for `starmap`, which then calls a function lazily and without arguments
 _current_frames = inspect.unwrap(sys._current_frames)  # `hide_background_threads` wraps it in Python code
-_AWAITABLE_READERS = {
+_AWAITABLE_READERS: dict[type, Callable[[Any], Any]] = {
     CoroutineType: attrgetter("cr_code", "cr_frame.f_lineno", "cr_await"),
     AsyncGeneratorType: attrgetter("ag_code", "ag_frame.f_lineno", "ag_await"),
     GeneratorType: attrgetter("gi_code", "gi_frame.f_lineno", "gi_yieldfrom"),
@@ -82,7 +82,8 @@ def _if_alive(greenlet: ref[Any]) -> Iterator[Any]:
 
 def _read_callers(innermost_frame: Iterator[Any]) -> list[Position]:
     frame_or_none = islice(chain(innermost_frame, [None]), 1)
-    frames = accumulate(chain(frame_or_none, repeat("f_back")), getattr)  # frame, frame.f_back, and so on
+    steps: Iterator[Any] = chain(frame_or_none, repeat("f_back"))
+    frames = accumulate(steps, getattr)  # frame, frame.f_back, and so on
     positions = map(attrgetter("f_code", "f_lineno"), takewhile(bool, frames))
     return _consume(positions)[::-1]
 
@@ -94,12 +95,12 @@ def _consume(items: Iterator[Any]) -> list[Any]:
     Python 3.11 then reads freed memory. The collector is off only within one call, so the program cannot notice it.
     """
     global _enable_collector
-    if sys.version_info >= (3, 12):
-        return list(items)
-    is_enabled, was_enabled = tee(starmap(gc.isenabled, _ONE_CALL))
-    disable_collector = starmap(gc.disable, compress(_ONE_CALL, is_enabled))
-    _enable_collector = starmap(gc.enable, compress(_ONE_CALL, was_enabled))
-    try:
-        return list(filter(None, chain(disable_collector, items, _enable_collector)))
-    finally:
-        restore_collector()
+    if sys.version_info < (3, 12):
+        is_enabled, was_enabled = tee(starmap(gc.isenabled, _ONE_CALL))
+        disable_collector = starmap(gc.disable, compress(_ONE_CALL, is_enabled))
+        _enable_collector = starmap(gc.enable, compress(_ONE_CALL, was_enabled))
+        try:
+            return list(filter(None, chain(disable_collector, items, _enable_collector)))
+        finally:
+            restore_collector()
+    return list(items)

@@ -90,7 +90,7 @@ class CheckShares:
         is_assigned = is_eligible & (self._items.scores(Candidate(agent.id)) >= thresholds.get(agent.location, 0))
         if (is_assigned & ~self._is_reference).any():  # the agent judges its own failures by the references
             is_assigned |= is_eligible & self._is_reference
-        return is_assigned.nonzero()[0]
+        return np.flatnonzero(is_assigned)
 
     def _find_thresholds(self, members: Sequence[Member]) -> dict[str, Scores]:
         locations: defaultdict[str, list[Member]] = defaultdict(list)

@@ -24,7 +24,7 @@ def parse_json_condition(text: str) -> dict[str, Any]:
     path = parse_json_path(match["path"])
     try:
         value = json.loads(match["value"], parse_constant=str)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         if not re.fullmatch(r"[\w.-]+", value := match["value"]):
             raise ValueError("the value must be one word or JSON; put other text in double quotes") from None
     if match["operator"] not in ("==", "!=") and type(value) not in (int, float):

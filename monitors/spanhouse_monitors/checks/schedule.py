@@ -105,7 +105,7 @@ def parse_schedule(text: str) -> str:
 def check_time_zone(name: str) -> str:
     try:
         ZoneInfo(name)
-    except (ZoneInfoNotFoundError, ValueError, OSError):
+    except ZoneInfoNotFoundError, ValueError, OSError:
         raise ValueError("expected a time zone such as Europe/Berlin") from None
     return name
 

@@ -113,7 +113,10 @@ class Resources:
             "columns": ", ".join(f"groupArray(toFloat32({column}))" for column in columns),
         }
         sql = REGION_USAGE if resource.is_regional else _LOCAL_USAGE % parts
-        parameters = window.parameters | {"metrics": resource.metrics(), "is_of_host": resource.is_of_host}
+        parameters: dict[str, Any] = window.parameters | {
+            "metrics": resource.metrics(),
+            "is_of_host": resource.is_of_host,
+        }
         return await reader.json_lines(sql, part=list(resource.part), batches=self.batches, batch=batch, **parameters)
 
     def examine(self, lines: list[bytes], window: Window) -> Iterator[InsightsOverview]:

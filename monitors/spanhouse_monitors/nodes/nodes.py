@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Generic, TypeVar
 from urllib.parse import urlencode
 
 from anyio import to_thread
@@ -23,8 +22,6 @@ from spanhouse_monitors.nodes.isolation import read_isolated
 from spanhouse_monitors.nodes.node import Forecast, Node, NodeStatus
 from spanhouse_monitors.nodes.registry import MAX_AGE, Queries, Registry
 from spanhouse_monitors.nodes.signals import WINDOW, read_peer_results, read_usage
-
-T = TypeVar("T")
 
 _DELIVERY_TIME = 60_000
 _DEFAULT_PATIENCE = 90_000  # from the last report of an agent with the default interval to its alert
@@ -126,12 +123,12 @@ class Nodes:
 
 
 @dataclass(slots=True)
-class _Result(Generic[T]):
+class _Result[T]:
     read_at: int
     value: T
 
 
-class _CachedQuery(Generic[T]):
+class _CachedQuery[T]:
     """Keeps the last result of a query for each tenant."""
 
     def __init__(self, queries: Queries, read: Callable[[Reader, int], Awaitable[T]], max_age: int = MAX_AGE) -> None:

@@ -189,7 +189,7 @@ class Group:
             return rejection
         try:
             body = _REQUEST_BODY.validate_python(json.loads(await read_body(request)))
-        except (ValueError, RecursionError, requests.ClientDisconnect):
+        except ValueError, RecursionError, requests.ClientDisconnect:
             return PlainTextResponse("the body is not a request of a member", 400)
         sender = body.request.sender
         if body.recipient != self.name or sender == self.name:

@@ -101,7 +101,7 @@ class SharedConfiguration:
             return rejection
         try:
             member, report = _REQUEST.validate_json(await read_body(request))
-        except (ValueError, ClientDisconnect):
+        except ValueError, ClientDisconnect:
             return PlainTextResponse("the body is not a request of a member", 400)
         if not self._replication.local.is_loaded:
             return PlainTextResponse("it has not read its store", 503)

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import TypeVar
 
 from pydantic import Field
 from spanhouse_access.roles import Action
@@ -40,8 +39,6 @@ from spanhouse_monitors.agreement.agreement import Agreement
 from spanhouse_monitors.agreement.answers import CheckSummary
 from spanhouse_monitors.agreement.summaries import summarize, worst_first
 from spanhouse_monitors.service_health.answers import Dependency, Health, ServiceHealth, ServiceState
-
-T = TypeVar("T")
 
 _WORST_FIRST: tuple[Status, ...] = ("unhealthy", "degraded", "unknown", "healthy")
 _QUEUE_PROBLEMS: dict[State | None, tuple[Status, str]] = {
@@ -150,7 +147,7 @@ def _observe(node: ObservedNode, edges: Iterable[Edge]) -> ObservedNode:
     return replace(node, stored_spans=calls, requests=calls, errors=sum(edge.errors for edge in incoming))
 
 
-def _select_own(by_call: Mapping[tuple[Place, Place], T], caller: Place | None) -> dict[Place, T]:
+def _select_own[T](by_call: Mapping[tuple[Place, Place], T], caller: Place | None) -> dict[Place, T]:
     return {server: value for (client, server), value in by_call.items() if client == caller and server != caller}
 
 

@@ -65,7 +65,7 @@ impl<'a> VarintList<'a> {
 
 /// Returns the little-endian numbers of eight bytes each.
 pub fn fixed_numbers(bytes: &[u8]) -> impl Iterator<Item = u64> + Clone {
-    bytes.chunks_exact(8).filter_map(|chunk| chunk.try_into().ok()).map(u64::from_le_bytes)
+    bytes.as_chunks().0.iter().copied().map(u64::from_le_bytes)
 }
 
 fn append<'a>(list: &mut Cow<'a, [u8]>, bytes: &'a [u8]) {

@@ -14,7 +14,7 @@ mod values;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use foldhash::HashMap;
-use hmac::{Hmac, Mac};
+use hmac::{Hmac, KeyInit};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use pyo3::types::PyBytes;

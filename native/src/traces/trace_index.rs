@@ -97,10 +97,10 @@ impl<'a> TraceIndex<'a> {
             self.0.push(row);
         }
         let service = span.header.service();
-        if let Some(Row { services, .. }) = self.0.last_mut() {
-            if !services.last().is_some_and(|last| is_equal(last, service)) {
-                services.push(service);
-            }
+        if let Some(Row { services, .. }) = self.0.last_mut()
+            && !services.last().is_some_and(|last| is_equal(last, service))
+        {
+            services.push(service);
         }
     }
 

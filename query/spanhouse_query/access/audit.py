@@ -71,7 +71,7 @@ async def list_records(context: RequestContext, parameters: AuditParameters) -> 
     start, end = time_range.start // MILLISECOND_NS, time_range.end // MILLISECOND_NS
     actor = normalize_name(parameters.actor)
     records = await administration(context).audit_records(start, end, actor=actor, limit=limit + 1)
-    answers = [AuditRecord(**asdict(record) | {"at": format_time(record.at)}) for record in records[:limit]]
+    answers = [AuditRecord(**{**asdict(record), "at": format_time(record.at)}) for record in records[:limit]]
     return AuditRecords(records=answers, truncated=len(records) > limit)
 
 

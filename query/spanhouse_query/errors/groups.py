@@ -193,5 +193,5 @@ def _group(
     counts = [ErrorCount(t=str(start), count=count) for start, count in sorted(row["by_step"].items())]
     type_, example = name_exception(row["type"], row["example"], row["stack_start"])
     _, message = name_exception(row["type"], row["message"], row["stack_start"])
-    texts = {"type": type_, "message": message, "summary": shorten_message(example, _SUMMARY_LENGTH)}
+    texts: dict[str, Any] = {"type": type_, "message": message, "summary": shorten_message(example, _SUMMARY_LENGTH)}
     return ErrorGroup(**row | texts, **dict(state), cause=cause, versions=sorted(versions), counts=counts)

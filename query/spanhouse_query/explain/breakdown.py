@@ -102,7 +102,7 @@ def compare_errors(forest: Forest, requests: tuple[Integers, Integers]) -> Error
     counts = forest.spans.count
     before, after = (counts[rows] @ forest.spans.error[rows] / max(counts[rows].sum(), 1e-9) for rows in requests)
     failed_traces = forest.count_traces(forest.spans.error & forest.in_window & forest.is_sampled)
-    return ErrorChange(before=before, after=after, failed_traces=failed_traces)
+    return ErrorChange(before=float(before), after=float(after), failed_traces=failed_traces)
 
 
 def _measure(parts: Parts, requests: Integers, percentile: float | None) -> tuple[float, Floats, Floats]:

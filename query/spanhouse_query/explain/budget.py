@@ -4,14 +4,12 @@ from __future__ import annotations
 
 import time
 from collections.abc import Coroutine, Iterable
-from typing import Any, TypeVar
+from typing import Any
 
 from spanhouse_storage import QueryTimeout
 
 from spanhouse_query.explain.omissions import Step
 from spanhouse_query.store_access.compute_budget import TooManyComputations, seconds_left, within_seconds
-
-Result = TypeVar("Result")
 
 # The rest is for the response, and for the further queries of an incident.
 _SHARE_OF_DEADLINE = 0.8
@@ -28,10 +26,12 @@ class Budget:
     def seconds_left(self) -> float:
         return max(0, self._end - time.monotonic())
 
-    async def attempt(self, step: Step | None, work: Coroutine[Any, Any, Result], share: float = 0.5) -> Result | None:
+    async def attempt[Result](
+        self, step: Step | None, work: Coroutine[Any, Any, Result], share: float = 0.5
+    ) -> Result | None:
         """Return the result of a step, or None if it needs more than a share of the remaining time."""
         try:
             return await within_seconds(share * self.seconds_left, work)
-        except (TimeoutError, QueryTimeout, TooManyComputations):
+        except TimeoutError, QueryTimeout, TooManyComputations:
             self.omitted |= {step} if step else set()
             return None

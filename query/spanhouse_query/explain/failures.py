@@ -165,7 +165,8 @@ def find_rises(forest: Forest, group: Integers, is_origin: Flags, *, has_baselin
     later = np.flatnonzero(is_origin & forest.in_window)
     if len(later) < 2:
         return
-    traces, weights = forest.count_by_range(group, forest.is_sampled & np.isin(group, group[later]), group.max() + 1)
+    is_compared = forest.is_sampled & np.isin(group, group[later])
+    traces, weights = forest.count_by_range(group, is_compared, int(group.max()) + 1)
     failed, failed_weights = forest.count_by_range(group, is_origin, len(traces))
     origins = Members(later, group[later])
     all_traces = forest.count_traces(~forest.in_window) if has_baseline else _ASSUMED_TRACES

@@ -147,7 +147,8 @@ def _find_failures(forest: Forest, rows: Integers, group: Integers, *, is_of_all
 def _find_slowdowns(forest: Forest, rows: Integers, group: Integers, factor: float) -> Iterator[Harm]:
     is_timed = forest.is_sampled[rows] & ~forest.spans.is_stream[rows]
     rows, group = rows[is_timed], group[is_timed]
-    times = compare_means(forest, rows, forest.spans.duration[rows].astype(np.float64), group, group.max(initial=0) + 1)
+    durations = forest.spans.duration[rows].astype(np.float64)
+    times = compare_means(forest, rows, durations, group, int(group.max(initial=0)) + 1)
     before, after = times.means.T
     is_tested, members = times.traces.min(axis=1) >= _MIN_TRACES, Members(rows, group)
     needed_z = min_z(int(is_tested.sum()))

@@ -41,9 +41,9 @@ def _find_wait(key: EdgeKey, usual: EdgeTotals, now: EdgeTotals) -> Finding | No
         f"Messages for {shown(key.server)} wait in the queue {shown(key.client)} on average "
         f"{humanize_duration(after)} instead of {humanize_duration(before)}."
     )
-    times = {"before_ns": before, "after_ns": after, "added_ns": after - before}
+    times: dict[str, Any] = {"before_ns": before, "after_ns": after, "added_ns": after - before}
     evidence = Evidence(
-        **_describe(key, usual) | times, text=text, z=z, traces=round(now.stored), examples=[now.example]
+        **_describe(key, usual), **times, text=text, z=z, traces=round(now.stored), examples=[now.example]
     )
     share = min(_MAX_ADDED_SHARE, (after - before) / (1 + before + usual.mean("server_ns")))
     return Finding(key.server, evidence, *rate_slowdown(z, share), is_harm=True)

@@ -224,7 +224,7 @@ async def _check_pattern(reader: Reader, text: str, pattern: str) -> None:
     try:
         # `match` does not compile patterns that it takes for plain text, and so accepts a stray `)`.
         await reader.rows("SELECT replaceRegexpOne('', {pattern:String}, '')", pattern=pattern)
-    except (StoreUnavailable, QueryTimeout, QueryCancelled):
+    except StoreUnavailable, QueryTimeout, QueryCancelled:
         raise
     except StoreError as error:
         detail = f"{pattern!r} is not a regular expression in the syntax of RE2"

@@ -30,7 +30,7 @@ def nested_message(letter: str, text: str) -> Message:
     message = (ArrayValue if letter == "a" else KeyValueList)()
     try:
         message.MergeFromString(base64.b64decode(text))
-    except (DecodeError, ValueError):
+    except DecodeError, ValueError:
         message.Clear()
     return message
 

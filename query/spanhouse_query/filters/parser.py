@@ -4,13 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import TypeVar
 
 from spanhouse_query.filters.ast import And, HasRelative, Node, Not, Or, Relative
 from spanhouse_query.filters.lexer import Dialect, Token, tokenize
-
-T = TypeVar("T")
-Text = TypeVar("Text", bound=str)
 
 _MAX_DEPTH = 40
 # Each change makes the syntax tree deeper, which the compiler descends recursively.
@@ -48,14 +44,14 @@ class Tokens:
         self.index += token.kind != "end"
         return token
 
-    def accept(self, *texts: Text) -> Text | None:
+    def accept[Text: str](self, *texts: Text) -> Text | None:
         """Read the next token if its text is one of the given strings. Returns this text, otherwise None."""
         text = next((text for text in texts if text == self.next.text), None)
         if text is not None:
             self.take()
         return text
 
-    def expect(self, *texts: Text) -> Text:
+    def expect[Text: str](self, *texts: Text) -> Text:
         """Read the next token, and return its text. Raises FilterError if it is none of the given strings."""
         text = self.accept(*texts)
         if text is None:
@@ -78,14 +74,14 @@ class Tokens:
         finally:
             self._depth -= 1
 
-    def parse_parentheses(self, item: Callable[[], T]) -> T:
+    def parse_parentheses[T](self, item: Callable[[], T]) -> T:
         """Parse a part of the query that is in parentheses. item: function that parses what is inside."""
         self.expect("(")
         value = item()
         self.expect(")")
         return value
 
-    def parse_list(self, item: Callable[[], T], limit: int | None = None) -> tuple[T, ...]:
+    def parse_list[T](self, item: Callable[[], T], limit: int | None = None) -> tuple[T, ...]:
         """Parse items that are separated by commas. Raises FilterError for more than `limit` items."""
         items = [item()]
         while self.accept(","):
@@ -94,7 +90,7 @@ class Tokens:
             items.append(item())
         return tuple(items)
 
-    def parse_connectives(
+    def parse_connectives[T](
         self, connectives: Collection[str], operand: Callable[[], T], combine: Callable[[Token, tuple[T, ...]], T]
     ) -> T:
         """Parse operands that are connected by operators of the same precedence, such as && and || in TraceQL.
@@ -114,7 +110,7 @@ class Tokens:
             left = combine(connective, tuple(operands))
         return left
 
-    def parse_operators(
+    def parse_operators[T](
         self,
         precedence: Mapping[str, int],
         operand: Callable[[], T],

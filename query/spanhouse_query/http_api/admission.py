@@ -127,7 +127,7 @@ async def may_read(access: AccessControl, request: Request) -> bool:
     try:
         identity = await access.authentication.identify(origin)
         tenant = _select_tenant(identity, origin, request.query_params.get(TENANT_PARAMETER, ""))
-    except (AccessError, Problem, StoreError):
+    except AccessError, Problem, StoreError:
         return False
     return access.authorization.allows(identity, Action.READ, tenant)
 

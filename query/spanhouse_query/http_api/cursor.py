@@ -11,14 +11,12 @@ import binascii
 import hashlib
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any
 
 import orjson
 
 from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.store_access.time_range import MAX_INT64, MAX_STORED_TIME, TimeRange
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -62,7 +60,7 @@ def encode_cursor(values: Sequence[object], digest: str) -> str:
     return base64.urlsafe_b64encode(orjson.dumps([*values, digest])).decode().rstrip("=")
 
 
-def decode_cursor(text: str, digest: str, parse: Callable[..., T]) -> T:
+def decode_cursor[T](text: str, digest: str, parse: Callable[..., T]) -> T:
     """Return what `parse` makes of the values of a cursor. It raises ValueError or TypeError for invalid ones.
 
     digest: hash of the search parameters, from `hash_parameters`.
@@ -73,7 +71,7 @@ def decode_cursor(text: str, digest: str, parse: Callable[..., T]) -> T:
         padded_text = text + "=" * (-len(text) % 4)
         *values, cursor_digest = orjson.loads(base64.urlsafe_b64decode(padded_text))
         content = parse(*values)
-    except (ValueError, TypeError, binascii.Error):
+    except ValueError, TypeError, binascii.Error:
         raise invalid_parameter("cursor", "not a cursor of this service") from None
     if cursor_digest != digest:
         detail = "the cursor belongs to a search with other parameters; repeat all of them, or omit the cursor"

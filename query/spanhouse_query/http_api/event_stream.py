@@ -52,7 +52,7 @@ class EventStream(StreamingResponse):
     """
 
     def __init__(
-        self, events: AsyncGenerator[bytes, None], admission: Admission | None, end: float, revoked_event: bytes = b""
+        self, events: AsyncGenerator[bytes], admission: Admission | None, end: float, revoked_event: bytes = b""
     ) -> None:
         super().__init__(events, media_type="text/event-stream", headers=_HEADERS)
         self._events = events

@@ -6,7 +6,7 @@ import time
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any
 
 from pydantic import BaseModel
 from spanhouse_access.control import AccessControl
@@ -22,9 +22,6 @@ from spanhouse_query.http_api.parameters import NoParameters, Parameters, RangeP
 from spanhouse_query.http_api.recent_data import RecentData, TrackQuery
 from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_query.store_access.query_cache import QueryCache
-
-Arguments = TypeVar("Arguments")
-Result = TypeVar("Result")
 
 
 class Operations:
@@ -87,7 +84,7 @@ class Operations:
         call = Call(origin, endpoint.methods[0], endpoint.route.format_map(defaultdict(str, values)), tenant)
         return await self.run(call, endpoint.permission, parse, endpoint.bound_handler, endpoint.signals)
 
-    async def run(
+    async def run[Arguments, Result](
         self,
         call: Call,
         permission: Permission,

@@ -16,9 +16,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Collection, Iterable
 from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass
-from typing import Protocol, TypeVar
-
-Result = TypeVar("Result")
+from typing import Protocol
 
 
 class TrackQuery(Protocol):
@@ -59,7 +57,7 @@ class RecentData:
                 self.track_query = None
             return found
 
-    async def read_traces(
+    async def read_traces[Result](
         self, search: Callable[[], Awaitable[Result]], list_ids: Callable[[Result], Collection[str]]
     ) -> Result:
         """Run a search, and repeat it if the traces that it finds had further spans to store."""

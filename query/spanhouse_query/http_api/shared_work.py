@@ -5,17 +5,14 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Collection, Hashable, Iterator
 from contextlib import contextmanager
-from typing import Generic, Protocol, TypeVar
+from typing import Protocol
 
 
 class Cancellable(Protocol):
     def cancel(self) -> object: ...
 
 
-Work = TypeVar("Work", bound=Cancellable)
-
-
-class SharedWork(Generic[Work]):
+class SharedWork[Work: Cancellable]:
     def __init__(self) -> None:
         self._running: dict[Hashable, Work] = {}
         self._users: Counter[Hashable] = Counter()

@@ -84,7 +84,7 @@ async def _copy(
         values = {"tenant": reader.tenant, "trace_ids": bind_trace_ids(ids), "limit": limit}
         try:
             await reader.pool.execute(_insert_sql(table), values | range_parameters(time_range), settings=_SETTINGS)
-        except (QueryTooLarge, QueryTimeout):
+        except QueryTooLarge, QueryTimeout:
             half = len(ids) // 2
             return await insert(ids[:half]) | await insert(ids[half:]) if half else set(ids)
         return set()

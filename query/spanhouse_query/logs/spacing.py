@@ -69,5 +69,5 @@ async def _read_positions(
     sql = f"""
 SELECT {POSITION} FROM logs WHERE {where.sql}
 ORDER BY ts {order}, arrived {order}, position {order} LIMIT {_POSITIONS_PER_STATEMENT}"""
-    lines = await reader.json_lines(sql, **(where.parameters | range_parameters(window)))
+    lines = await reader.json_lines(sql, **{**where.parameters, **range_parameters(window)})
     return await to_thread.run_sync(lambda: [LogPosition(*orjson.loads(line)) for line in lines])

@@ -159,7 +159,7 @@ async def service_map_diff(context: RequestContext, parameters: DiffParameters) 
         base_sampling=before.edges.sampling,
         base_left_out=format_range(before.edges.left_out) if before.edges.left_out else None,
         meta=await context.reader.meta(
-            **after.edges.meta | {"without_environment": without_environment or None},
+            **{**after.edges.meta, "without_environment": without_environment or None},
             kept_from=context.spans_missing_before(earlier.start) if "raw" in after.edges.tiers else None,
             sampling=after.edges.sampling,
         ),

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Hashable, Iterable
 from dataclasses import dataclass, field
 from functools import partial
-from typing import TypeVar
 
 import numpy as np
 from anyio import to_thread
@@ -54,10 +53,7 @@ class ObservedNode:
     last_seen: int | None = None
 
 
-NodeT = TypeVar("NodeT", bound=ObservedNode)
-
-
-def list_nodes(
+def list_nodes[NodeT: ObservedNode](
     services: Iterable[NodeT], edges: EdgeTable, create: type[NodeT], is_grouped: bool = False
 ) -> list[NodeT]:
     """Return all nodes of the service map as objects of the class `create`, services first, sorted by name.

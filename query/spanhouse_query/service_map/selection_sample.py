@@ -14,7 +14,6 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import replace
-from typing import TypeVar
 
 import numpy as np
 from anyio import move_on_after
@@ -29,8 +28,6 @@ from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.service_map.selection import Selection
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, range_parameters
 
-Result = TypeVar("Result")
-
 _BUDGET_PER_SECOND = 100_000
 """A core matches so many spans in about a third of a second."""
 _USED_CORES = 2
@@ -41,7 +38,7 @@ _FEW_IDS = 1000
 _COUNT_SQL = f"SELECT count() AS spans FROM all_spans WHERE {SPANS_IN_RANGE}"
 
 
-async def read_in_time(
+async def read_in_time[Result](
     context: RequestContext, selection: Selection, read: Callable[[Selection], Awaitable[Result]], *, windows: int = 1
 ) -> Result:
     """Call a function with the selection, or with a sample of it. Work that no client has requested stays exact.

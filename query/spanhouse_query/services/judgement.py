@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Hashable, Mapping
 from dataclasses import dataclass
 from functools import partial
-from typing import Generic, TypeVar
 
 from anyio import to_thread
 from spanhouse_runtime.concurrently import run_all, run_both
@@ -17,8 +16,6 @@ from spanhouse_query.store_access.tiers import MINUTE_TIER, align_to_tiers, fine
 from spanhouse_query.store_access.time_range import TimeRange
 from spanhouse_query.thresholds import Judgement, Sample, is_comparable, judge
 
-K = TypeVar("K")
-
 # A change that has just begun hardly moves the figures of a long range.
 _LAST_MINUTES = 5 * MINUTE_NS
 # In a new installation, a change soon becomes so much of all data that it looks usual. A short opening probably ends
@@ -26,14 +23,14 @@ _LAST_MINUTES = 5 * MINUTE_NS
 _NEW_FOR, _OPENINGS = HOUR_NS, (30 * SECOND_NS, 2 * MINUTE_NS, 8 * MINUTE_NS)
 
 
-class _Samples(dict[K, Sample]):
+class _Samples[K](dict[K, Sample]):
     @property
     def nbytes(self) -> int:
         return sum(700 + len(repr(key)) for key in self)
 
 
 @dataclass(frozen=True, slots=True)
-class SampleSource(Generic[K]):
+class SampleSource[K]:
     """Reads the samples of a view in a period. name: identifies the view and its selection in the cache."""
 
     context: RequestContext
@@ -62,7 +59,7 @@ def usual_period(context: RequestContext, window: TimeRange) -> TimeRange:
     return align_to_tiers(period, context.settings.retention, now)
 
 
-async def read_judgements(
+async def read_judgements[K](
     source: SampleSource[K], window: TimeRange, whole: Mapping[K, Sample], usual: Mapping[K, Sample]
 ) -> dict[K, Judgement]:
     """Judge everything with requests in a range. whole, usual: the samples of the range and of its `usual_period`."""

@@ -17,15 +17,12 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from functools import wraps
-from typing import Any, ParamSpec, TypeVar
+from typing import Any
 
 import anyio
 from spanhouse_runtime.resources import own_resources
 
 from spanhouse_query.store_access.free_memory import require_memory
-
-Arguments = ParamSpec("Arguments")
-Result = TypeVar("Result")
 
 MAX_OPERATIONS = 10_000_000_000
 """Limit for one request. An operation is an addition in numpy, which takes about a quarter of a nanosecond."""
@@ -222,7 +219,7 @@ def check_deadline() -> None:
         require_memory()
 
 
-async def within_deadline(work: Coroutine[Any, Any, Result]) -> Result:
+async def within_deadline[Result](work: Coroutine[Any, Any, Result]) -> Result:
     """Await the work of the current request. Raises TimeoutError at the deadline of the request.
 
     Threads cannot be interrupted. They end in the background, at their next check.
@@ -244,7 +241,7 @@ async def within_deadline(work: Coroutine[Any, Any, Result]) -> Result:
     return task.result()
 
 
-def stops_at_deadline(
+def stops_at_deadline[**Arguments, Result](
     handler: Callable[Arguments, Coroutine[Any, Any, Result]],
 ) -> Callable[Arguments, Coroutine[Any, Any, Result]]:
     """Run a handler `within_deadline`. This is for those whose work in Python can take longer than their queries."""
@@ -262,7 +259,7 @@ def seconds_left() -> float:
     return budget.seconds_left if budget else math.inf
 
 
-async def within_seconds(seconds: float, work: Coroutine[Any, Any, Result]) -> Result:
+async def within_seconds[Result](seconds: float, work: Coroutine[Any, Any, Result]) -> Result:
     """Await a step of the current request. Raises TimeoutError if it is late, after which the request can go on."""
     request = _current.get()
     if request is None:

@@ -13,7 +13,7 @@ from collections import OrderedDict
 from collections.abc import AsyncIterator, Awaitable, Callable, Hashable, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 from weakref import WeakValueDictionary
 
 import anyio
@@ -26,8 +26,6 @@ _BYTES_PER_CHARACTER = 6  # of small values in memory, compared with their text
 _MAX_WAIT_SECONDS = 2.0  # while the store hangs, the timeouts of waiting requests must not add up
 ENTRY_OVERHEAD = 1024
 """Bytes that an entry takes in addition to its data."""
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,7 +96,7 @@ class TenantCache:
     now: int
     lag: float = 0
 
-    async def read(
+    async def read[T](
         self, key: Hashable, load: Callable[[], Awaitable[T]], *, tables: Sequence[str] = (), version: Hashable = None
     ) -> T:
         """Return the cached result of `load`, or call it. It is always called if the version is unknown.
@@ -128,7 +126,7 @@ class TenantCache:
                 await stack.enter_async_context(self.shared.lock((self.scope, key)))
             yield
 
-    def get(self, key: Hashable, value_type: type[T], version: Hashable = None) -> T | None:
+    def get[T](self, key: Hashable, value_type: type[T], version: Hashable = None) -> T | None:
         """Return the cached value of a key, or None if there is no value of this type and version."""
         entry = self.shared.find((self.scope, key), version)
         return entry.value if entry and isinstance(entry.value, value_type) else None

@@ -6,7 +6,7 @@ import time
 from collections.abc import Awaitable, Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Any, Literal, TypeVar, get_args
+from typing import Any, Literal, get_args
 
 from opentelemetry import trace
 from pydantic import BaseModel, Field
@@ -24,8 +24,6 @@ from spanhouse_query.store_access.query_cache import QueryCache, TenantCache
 from spanhouse_query.store_access.tiers import MINUTE_TIER, TierName, finest_tier
 from spanhouse_query.store_access.time_range import MAX_STORED_TIME, TimeRange, format_instant
 from spanhouse_query.tracer import tracer
-
-T = TypeVar("T")
 
 _NOTABLE_WIDENING = 1.1  # a month that begins some minutes earlier needs no warning
 
@@ -397,6 +395,7 @@ class Reader:
         if effective := ranges.get("effective"):
             self._warn_of_widening(effective)
         others["kept_from"] = others.get("kept_from") or self._expired_before
+        others |= {name: format_range(value) for name, value in ranges.items()}
         return Meta(
             rows_read=self.rows_read,
             elapsed_ms=round(self.elapsed * 1000, 3),
@@ -409,7 +408,7 @@ class Reader:
             refused=self.refusal,
             warnings=list(self.warnings) or None,
             damage=self.find_damage(*ranges.values()),
-            **others | {name: format_range(value) for name, value in ranges.items()},
+            **others,
         )
 
     def _warn_of_widening(self, effective: TimeRange) -> None:
@@ -428,7 +427,7 @@ class Reader:
             return self.store.points_deleted_before(self.now // SECOND_NS) * SECOND_NS
         return self.size_cutoff if kind in ("spans", "logs") else 0
 
-    async def _read_cached(self, key: Hashable, load: Callable[[], Awaitable[T]], tables: Sequence[str]) -> T:
+    async def _read_cached[T](self, key: Hashable, load: Callable[[], Awaitable[T]], tables: Sequence[str]) -> T:
         if self.store.write_count(*tables) is None:
             return await replace(self.cache, shared=self._request_cache).read(key, load, version=self.id)
         return await self.cache.read(key, load, tables=tables)

@@ -64,7 +64,7 @@ async def topology(context: RequestContext, parameters: from_spans.TopologyParam
         return answer
     try:
         values = await compute_budget.within_deadline(_read_values(context, parameters))
-    except (compute_budget.ComputationTooLarge, QueryTooLarge):  # the topology is useful without these fields
+    except compute_budget.ComputationTooLarge, QueryTooLarge:  # the topology is useful without these fields
         answer.meta.truncated = True
         return answer
     peers = {(service, node.name): node for node in answer.nodes for service in node.services}

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Generic, TypeVar
 
 from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 
@@ -18,8 +17,6 @@ from spanhouse_query.http_api.cursor import TracePosition
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import TimeRange
 from spanhouse_query.traces.summaries import TracePage
-
-T = TypeVar("T")
 
 # Spans are sorted by such intervals, so that a window of whole intervals can be read in one piece.
 _INTERVAL = 10 * SECOND_NS
@@ -62,7 +59,7 @@ LIMIT {limit}
 
 
 @dataclass(frozen=True, slots=True)
-class TraceLookup(Generic[T]):
+class TraceLookup[T]:
     """What a search reads about the traces with a matching span.
 
     read: function that returns an item for each trace id. start: function that returns the start of an item's trace.
@@ -77,7 +74,7 @@ class TraceLookup(Generic[T]):
 
 
 @dataclass
-class _Search(Generic[T]):
+class _Search[T]:
     """State of a search for the most recent traces.
 
     seen: ids of all traces with a matching span.
@@ -132,7 +129,7 @@ class _Search(Generic[T]):
         return len(self.traces) if self.lookup.is_selective else max(len(self.seen), self.max_in_window)
 
 
-async def find_newest_traces(
+async def find_newest_traces[T](
     reader: Reader, where: SpanFilter, time_range: TimeRange, lookup: TraceLookup[T], after: TracePosition, limit: int
 ) -> TracePage[T] | None:
     """Find the traces that follow a position in the search results, the latest first.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, Generic, Literal, TypeVar
+from typing import Any, Literal
 
 from pydantic import BaseModel, Field
 from spanhouse_runtime.units import DAY_NS
@@ -15,7 +15,6 @@ from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import DAYS_OF_LONG_SPANS, MAX_INT64, MAX_STORED_TIME, TimeRange
 from spanhouse_query.traces.extent import CORRECTED_SPANS, TRACE_ID_IN, TRUNCATED_SPANS, TraceExtent, bind_trace_ids
 
-T = TypeVar("T")
 Sort = Literal["recent", "duration", "errors", "spans"]
 _SORT_COLUMNS = {"recent": "start", "duration": "duration_ns", "errors": "errors", "spans": "spans"}
 _MAX_DAY = 65_535
@@ -81,7 +80,7 @@ class DurationRange:
 
 
 @dataclass(frozen=True, slots=True)
-class TracePage(Generic[T]):
+class TracePage[T]:
     """Search results for one page of traces.
 
     positions: sorted positions of the traces. They include at least one more trace than the page if there is a next

@@ -110,7 +110,7 @@ async def stream(
 
 async def _events(
     freshness: FreshnessCache, alerts: AlertsSource | None, tenant: str, stops_within: StopsWithin, end: float
-) -> AsyncGenerator[bytes, None]:
+) -> AsyncGenerator[bytes]:
     """Generate an event at once and after each change. Comments keep the connection alive."""
     last_content, last_sent = b"", time.monotonic()
     arrivals: Freshness = {"spans": None, "metrics": None, "logs": None, "first": None}

@@ -8,7 +8,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 from urllib.parse import SplitResult, urlsplit
 
 from spanhouse_runtime.durations import parse_duration_s
@@ -16,8 +16,6 @@ from spanhouse_runtime.tenant import tenant_of
 from spanhouse_runtime.units import format_duration_s, format_size, parse_size
 
 from spanhouse_server.configuration.address import Address, Addresses
-
-Number = TypeVar("Number", int, float)
 
 
 @dataclass(frozen=True, slots=True)
@@ -133,7 +131,7 @@ _DIGITS = re.compile("[0-9]{1,18}")
 _FOREVER = "forever"
 
 
-def _require_range(value: Number, minimum: Number, maximum: Number | None) -> Number:
+def _require_range[Number: (int, float)](value: Number, minimum: Number, maximum: Number | None) -> Number:
     if value < minimum or (maximum is not None and value > maximum):
         raise ValueError("out of range")
     return value

@@ -94,7 +94,7 @@ class HttpProtocol(HttpToolsProtocol):
         if connection := transport.get_extra_info("ssl_object"):
             self.app_state = {**self.app_state, CLIENT_CERTIFICATE: _common_name(connection.getpeercert())}
 
-    def data_received(self, data: bytes) -> None:
+    def data_received(self, data: bytes | memoryview) -> None:
         if self._rejection:
             return  # keep the connection open, so that the client can read the response
         if self._in_message:
@@ -104,7 +104,7 @@ class HttpProtocol(HttpToolsProtocol):
             if self._pending_bytes > MAX_HEADER_BYTES:
                 self._rejection = _HEADERS_TOO_LARGE
         except httptools.HttpParserError:
-            others = (rejection for start, rejection in _OTHER_PROTOCOLS.items() if data.startswith(start))
+            others = (rejection for start, rejection in _OTHER_PROTOCOLS.items() if data[: len(start)] == start)
             self._rejection = self._rejection or next(others, _INVALID)
         if self._rejection:
             self._reject(*self._rejection)
@@ -160,7 +160,10 @@ class HttpProtocol(HttpToolsProtocol):
             self._in_headers = False
             self._stop_timers()
             self.server_state.update_date()
+            # uvicorn insists on one header `Host`, which simple senders omit. The scope keeps the real headers.
+            headers, self.headers = self.headers, [(b"host", b"")]
             super().on_headers_complete()
+            self.headers = headers
 
     def on_body(self, body: bytes) -> None:
         self._pending_bytes = 0

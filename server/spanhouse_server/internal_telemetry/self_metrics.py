@@ -9,6 +9,7 @@ import os
 import ssl
 import threading
 import time
+import urllib.error
 import urllib.request
 import uuid
 from collections.abc import Mapping
@@ -129,8 +130,12 @@ class HttpEndpoint:
         """Send an OTLP request with metrics. Raises an exception if the endpoint does not accept the request."""
         data = gzip.compress(body, compresslevel=1)
         request = urllib.request.Request(self._url, data, self._headers, method="POST")  # noqa: S310 - see HttpUrl
-        with self._opener.open(request, timeout=timeout) as response:
-            response.read()
+        try:
+            with self._opener.open(request, timeout=timeout) as response:
+                response.read()
+        except urllib.error.HTTPError as error:
+            error.close()  # it holds the connection
+            raise
 
 
 class _NoRedirects(urllib.request.HTTPRedirectHandler):

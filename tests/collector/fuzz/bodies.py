@@ -4,6 +4,7 @@ import gzip
 import json
 import zlib
 
+from compression import zstd
 from hypothesis import strategies as st
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 from opentelemetry.proto.common.v1.common_pb2 import AnyValue, ArrayValue, InstrumentationScope, KeyValue, KeyValueList
@@ -11,8 +12,6 @@ from opentelemetry.proto.resource.v1.resource_pb2 import Resource
 from opentelemetry.proto.trace.v1.trace_pb2 import ResourceSpans, ScopeSpans, Span, Status
 from spanhouse_collector.transports.otlp_json import request_to_json
 from spanhouse_runtime.varint import encode_varint
-
-from tests.support.zstandard import zstd
 
 _EDGE_NUMBERS = (0, 1, 2, 127, 128, 2**31 - 1, 2**31, 2**32, 2**63 - 1, 2**63, 2**64 - 1)
 _FIELD_NUMBERS = st.one_of(st.integers(1, 17), st.sampled_from([100, 2**11, 2**28, 2**29 - 1]))

@@ -3,13 +3,13 @@
 import gzip
 
 import pytest
+from compression import zstd
 from hypothesis import given
 from hypothesis import strategies as st
 from spanhouse_collector.errors import PayloadTooLarge
 
 from tests.collector.fuzz import bodies, log_bodies, metric_bodies, parsers
 from tests.support.spans import segment
-from tests.support.zstandard import zstd
 
 SEGMENTS = st.lists(st.sampled_from(bodies.PROTOBUF_SEEDS), max_size=3).map(segment)
 INPUTS = {

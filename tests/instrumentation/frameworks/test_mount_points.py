@@ -1,4 +1,4 @@
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from pathlib import Path
 from urllib.error import HTTPError
 from urllib.request import urlopen
@@ -64,8 +64,10 @@ def wait_for_requests(sink, count):
 def test_request_has_route_of_mounted_application(command, routes, tmp_path):
     with serve(command, tmp_path) as (sink, address):
         for path in routes:
-            with suppress(HTTPError):
+            try:
                 urlopen(f"http://{address}{path}").read()
+            except HTTPError as error:
+                error.close()
         requests = wait_for_requests(sink, len(routes))
 
     assert [entry.span.name for entry in requests] == [f"GET {route}" for route in routes.values()]

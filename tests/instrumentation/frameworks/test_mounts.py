@@ -1,5 +1,4 @@
 import shutil
-from contextlib import suppress
 from pathlib import Path
 from urllib.error import HTTPError
 from urllib.request import urlopen
@@ -35,8 +34,10 @@ def sink(tmp_path_factory):
         variables = environment(sink, SPANHOUSE_OTEL_EXIT_TIMEOUT="1m")
         with serving(["uvicorn", "--port", str(port), "mall:town"], port, folder, variables):
             for path in ROUTES:
-                with suppress(HTTPError):
+                try:
                     urlopen(f"http://127.0.0.1:{port}{path}").close()
+                except HTTPError as error:
+                    error.close()
             eventually(lambda: len(sink.spans) >= len(ROUTES))
         yield sink
 

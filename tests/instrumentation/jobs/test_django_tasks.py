@@ -1,11 +1,10 @@
-import sys
 from pathlib import Path
 
 import pytest
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
 
 from tests.demo.otlp_sink import otlp_sink
-from tests.instrumentation.environments import create_environment, require_newer_python
+from tests.instrumentation.environments import create_environment
 from tests.instrumentation.running import environment, run
 
 pytestmark = [pytest.mark.slow, pytest.mark.packaging]
@@ -22,8 +21,7 @@ def sink():
 
 @pytest.fixture(params=["django", "django-backport"])
 def run_steps(request, sink, tmp_path):
-    python = require_newer_python() if request.param == "django" else sys.executable
-    bin_directory = create_environment(Path(__file__).with_name(f"requirements-{request.param}.txt"), python)
+    bin_directory = create_environment(Path(__file__).with_name(f"requirements-{request.param}.txt"))
 
     def run_steps(*steps, traced=True, **variables):
         variables = environment(sink, SPANHOUSE_OTEL_EXIT_TIMEOUT="120s", **variables)

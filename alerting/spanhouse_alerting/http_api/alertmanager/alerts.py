@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from functools import partial
-from typing import Literal, TypeVar
+from typing import Literal
 
 from anyio import to_thread
 from pydantic import Field, RootModel
@@ -27,8 +27,6 @@ from spanhouse_alerting.service import Alerting
 from spanhouse_alerting.snapshots import Snapshot
 from spanhouse_alerting.state import TenantState
 from spanhouse_alerting.templates import TemplateError, notification_data
-
-T = TypeVar("T")
 
 MAX_EXTERNAL_ALERTS = 20_000
 """The most alerts of other programs in a tenant, including those that resolved in the last hour."""
@@ -271,7 +269,7 @@ def _external_alert(posted: PostableAlert, now: int, timeout: int) -> ExternalAl
     )
 
 
-async def _compute_current(alerting: Alerting, tenant: str, function: Callable[[Router, TenantState, int], T]) -> T:
+async def _compute_current[T](alerting: Alerting, tenant: str, function: Callable[[Router, TenantState, int], T]) -> T:
     """Use a state that already has the posted alerts, so that clients need not wait for the leader's next round."""
     severities = alerting.config(tenant).evaluation.severities
 

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
-from typing import TypeVar
 
 from spanhouse_query.compat.loki import literals, syntax
 from spanhouse_query.compat.loki.differences import warn_of_difference, warn_of_extension
@@ -19,8 +18,6 @@ from spanhouse_query.filters.parser import Tokens
 from spanhouse_query.filters.traceql.strings import parse_go_string
 from spanhouse_query.metrics.series import Matcher
 from spanhouse_query.metrics.series.selector import MatchOperator
-
-T = TypeVar("T")
 
 _LOGQL = Dialect(
     re.compile(
@@ -153,7 +150,7 @@ class Grammar:
         hint = "use it in a function such as sum_over_time(… [5m])" if first.text == "unwrap" else ""
         raise first.error("a label filter", *_STAGES, hint=hint)
 
-    def _extractions(self, expected: str, parse: Callable[[str], T]) -> tuple[tuple[str, T], ...]:
+    def _extractions[T](self, expected: str, parse: Callable[[str], T]) -> tuple[tuple[str, T], ...]:
         def extraction() -> tuple[str, T]:
             name = self._name()
             return name, self._literal(expected, parse) if self.tokens.accept("=") else parse(name)
@@ -218,7 +215,7 @@ class Grammar:
         self.tokens.expect("ip")
         return self.tokens.parse_parentheses(lambda: self._literal("a range of addresses", literals.parse_ip_range))
 
-    def _items(self, item: Callable[[], T], *, until: str) -> tuple[T, ...]:
+    def _items[T](self, item: Callable[[], T], *, until: str) -> tuple[T, ...]:
         """Read a list that can be empty, or end with a comma."""
         items = []
         while not self.tokens.accept(until):
@@ -242,12 +239,12 @@ class Grammar:
             raise token.error("a string in double quotes")
         return parse_go_string(token)
 
-    def _literal(self, expected: str, parse: Callable[[str], T]) -> T:
+    def _literal[T](self, expected: str, parse: Callable[[str], T]) -> T:
         token, text = self.tokens.next, self._string()
         return self._convert(token, expected, lambda _: parse(text))
 
     @staticmethod
-    def _convert(token: Token, expected: str, parse: Callable[[str], T]) -> T:
+    def _convert[T](token: Token, expected: str, parse: Callable[[str], T]) -> T:
         try:
             return parse(token.text)
         except ValueError as error:

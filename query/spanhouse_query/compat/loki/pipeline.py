@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import replace
-from typing import TypeVar
 
 from spanhouse_query.compat.loki import syntax
 from spanhouse_query.compat.loki.conditions import comparison_sql, has_address_sql, matches, matches_sql, number_sql
@@ -20,8 +19,6 @@ from spanhouse_query.compat.loki.templates import FAILED, LINE, TIMESTAMP, LineT
 from spanhouse_query.filters.compile import Condition
 from spanhouse_query.metrics.series import Matcher
 from spanhouse_query.store_access.reader import Reader
-
-T = TypeVar("T")
 
 ERROR, ERROR_DETAILS = "__error__", "__error_details__"
 ERRORS = {
@@ -69,7 +66,7 @@ class Pipeline:
             limit_length("".join((*self.statement.conditions, *self.assigned.values())))
 
     @classmethod
-    async def prepare(
+    async def prepare[T](
         cls, reader: Reader, query: syntax.LogQuery, within: Condition, outputs: Callable[[Pipeline], T]
     ) -> tuple[Pipeline, T]:
         """Translate a query twice: at first to learn which labels it and `outputs` need, then with their keys."""

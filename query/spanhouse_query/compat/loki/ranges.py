@@ -137,7 +137,7 @@ async def _read(context: RequestContext, log_range: LogRange, steps: Steps) -> M
     where = await pipeline.statement.where(reader, _statement(call, outputs, ""))
     windows = {"start": steps.start, "step": steps.step, "steps": steps.count, "window": call.window}
     sql = _statement(call, outputs, where.sql)
-    lines = await reader.json_lines(sql, **(where.parameters | windows), quantile=call.quantile)
+    lines = await reader.json_lines(sql, **{**where.parameters, **windows}, quantile=call.quantile)
     rows = await to_thread.run_sync(lambda: [_Row(*orjson.loads(line)) for line in lines])
     _check(rows, steps)
     resources = await read_resources(context, {row.resource_id for row in rows if outputs.stream}, LOG.resources)

@@ -41,7 +41,7 @@ def _on_texts(function: Callable[[str, str], object]) -> Callable[[str, str], ob
 def _float(value: Any) -> float:
     try:
         return float(value)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return 0.0
 
 

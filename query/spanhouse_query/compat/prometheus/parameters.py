@@ -91,7 +91,7 @@ def parse_timestamp(name: str, text: str, default: int) -> int:
         return default
     try:
         timestamp = _to_milliseconds(text)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         problem = f'invalid parameter "{name}": cannot parse "{text}" to a valid timestamp'
         raise BadExpression(problem) from None
     return max(-_MAX_MILLISECONDS, min(timestamp, _MAX_MILLISECONDS))

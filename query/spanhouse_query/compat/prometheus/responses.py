@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from operator import add
-from typing import Any, TypeVar
+from typing import Any
 
 import numpy as np
 import orjson
@@ -20,10 +20,8 @@ _OPERATIONS_PER_VALUE = 1000
 """Cost for `compute_budget` of a value in a response, mostly for the memory of its text."""
 _BYTES_PER_VALUE = 100  # of its text, with the copies
 
-T = TypeVar("T")
 
-
-def apply_limit(items: list[T], limit: int) -> list[T]:
+def apply_limit[T](items: list[T], limit: int) -> list[T]:
     """Return the first items, with a warning if there are more. The limit 0 stands for all."""
     if not 0 < limit < len(items):
         return items

@@ -120,7 +120,7 @@ class Subscriptions:
         revoked_event = format_event("error", _REVOKED.response(_PATH).body)
         return EventStream(events, context.admission, parameters.deadline(), revoked_event)
 
-    async def _events(self, tenant: str, parameters: SubscriptionParameters) -> AsyncGenerator[bytes, None]:
+    async def _events(self, tenant: str, parameters: SubscriptionParameters) -> AsyncGenerator[bytes]:
         """Generate an empty chunk when the query has a result, and then its events. Raises Problem before that."""
         evaluate = partial(self._evaluate_and_count, tenant, parameters.query)
         start_feed = partial(Feed, evaluate, parameters.interval / SECOND_NS, self.stops_within)

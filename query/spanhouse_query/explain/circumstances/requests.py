@@ -53,8 +53,8 @@ def find_uneven_load(forest: Forest, senders: Senders, service: str) -> list[Evi
         _count_calls(instance[flags], forest.spans.start[flags])
         for flags in (is_call & ~forest.in_window, is_call & forest.in_window)
     )
-    z = share_z(before.max(), before.sum(), after.max(), after.sum())
-    usual, share = (calls.max() / max(calls.sum(), 1) for calls in (before, after))
+    z = share_z(int(before.max()), int(before.sum()), int(after.max()), int(after.sum()))
+    usual, share = (calls.max() / max(int(calls.sum()), 1) for calls in (before, after))
     if z < LIKELY_Z or share < MIN_FACTOR * usual:
         return []
     place, working, all_before = places[after.argmax()], np.count_nonzero(after), np.count_nonzero(before)

@@ -197,7 +197,7 @@ def _constant(left: Literal, operator: Token, right: Literal) -> Literal:
         raise operator.error("numbers or durations on both sides")
     try:
         value = ARITHMETIC_FUNCTIONS[operator.text](float(left.value), float(right.value))
-    except (ArithmeticError, ValueError):
+    except ArithmeticError, ValueError:
         value = math.nan
     if not math.isfinite(value):
         raise operator.error("a calculation with a finite result")

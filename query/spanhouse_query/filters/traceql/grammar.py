@@ -32,7 +32,7 @@ from spanhouse_query.filters.ast import (
 )
 from spanhouse_query.filters.lexer import TRACEQL, Token
 from spanhouse_query.filters.literals import EQUALITY, ORDER
-from spanhouse_query.filters.parser import RELATIONS, UNION_RELATIONS, Relations, Text, Tokens
+from spanhouse_query.filters.parser import RELATIONS, UNION_RELATIONS, Relations, Tokens
 from spanhouse_query.filters.traceql.conditions import Conditions
 from spanhouse_query.filters.traceql.functions import (
     ARITHMETIC,
@@ -179,7 +179,7 @@ class _Pipeline:
             self._tokens.expect(")")
         self._tokens.expect_end(*others)
 
-    def _continues(self, *signs: Text) -> Text | None:
+    def _continues[Text: str](self, *signs: Text) -> Text | None:
         """Read the sign before the next stage of a TraceQL query. Returns None after the last stage."""
         sign = self._tokens.accept(*signs)
         self._stages += bool(sign)

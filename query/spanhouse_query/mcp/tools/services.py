@@ -127,7 +127,7 @@ async def _describe_change(source: Source, arguments: EnvironmentArguments) -> s
         bounds = bounds | {"from": ""}  # without a start, Explain searches the last hour
     try:
         answer = await source.get("explain_change", onset="auto", **bounds)
-    except (Problem, StoreError, TimeoutError):
+    except Problem, StoreError, TimeoutError:
         return "The search for the cause failed: call explain."
     if not answer["causes"]:
         return "No cause stands out."

@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import TypeVar
 
 from anyio import to_thread
 from spanhouse_runtime.concurrently import run_all
@@ -30,8 +29,6 @@ from spanhouse_query.metrics.series.matrix import Matrix
 from spanhouse_query.metrics.series.selector import Alternatives
 from spanhouse_query.metrics.series.source import Grouping, Series, WindowQuery
 from spanhouse_query.store_access.reader import Reader
-
-T = TypeVar("T")
 
 # Limits of one read.
 _MAX_SERIES = 20_000
@@ -171,7 +168,7 @@ class Evaluation:
         ]
 
 
-def split_into_batches(series: Sequence[T], rows_per_series: int, *, steps: int = 1) -> Iterator[Sequence[T]]:
+def split_into_batches[T](series: Sequence[T], rows_per_series: int, *, steps: int = 1) -> Iterator[Sequence[T]]:
     """Split series into batches that are small enough for one database query.
 
     If a single batch is enough, yield the `series` object itself.

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TypeVar
 
 import anyio
 from anyio.lowlevel import checkpoint_if_cancelled
@@ -15,13 +14,11 @@ from spanhouse_query.metrics.promql.worker_thread import EventLoopCaller, run_in
 from spanhouse_query.metrics.series import SeriesSource, Steps
 from spanhouse_query.store_access.compute_budget import within_deadline
 
-T = TypeVar("T")
-
 LOOKBACK = 300_000
 """Default age up to which a sample is the value of an instant vector, milliseconds."""
 
 
-async def run_query(
+async def run_query[T](
     source: SeriesSource,
     match_groups: MatchGroups,
     steps: Steps,

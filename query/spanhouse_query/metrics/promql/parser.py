@@ -162,7 +162,7 @@ def at_timestamp(node: Any, query_steps: Steps) -> int | None:
         return query_steps.start if kind == "Start" else query_steps.end
     try:
         timestamp: datetime = node.at.at
-    except (OverflowError, ValueError):
+    except OverflowError, ValueError:
         problem = 'invalid parameter "query": timestamp out of bounds for @ modifier: it is after the year 9999'
         raise BadExpression(problem) from None
     return milliseconds((timestamp if timestamp.tzinfo else timestamp.replace(tzinfo=UTC)) - _EPOCH)

@@ -10,15 +10,13 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any
 
 import anyio
 from anyio import CapacityLimiter, from_thread, to_thread
 from anyio.streams.memory import MemoryObjectReceiveStream, MemoryObjectSendStream
 
 from spanhouse_query.store_access import compute_budget
-
-T = TypeVar("T")
 
 _THREADS = CapacityLimiter(16)
 """Separate from the threads that the function waits for. `compute_budget` limits how many of them compute at once."""
@@ -40,7 +38,7 @@ class EventLoopCaller:
     def __init__(self, calls: MemoryObjectSendStream[_Call]) -> None:
         self._calls = calls
 
-    def __call__(self, function: Callable[[], Awaitable[T]]) -> T:
+    def __call__[T](self, function: Callable[[], Awaitable[T]]) -> T:
         """Run an asynchronous function in the event loop, and return its result to the worker thread.
 
         Raises WorkerCancelled.
@@ -51,7 +49,7 @@ class EventLoopCaller:
         return result
 
 
-async def run_in_worker(function: Callable[[EventLoopCaller], T]) -> T:
+async def run_in_worker[T](function: Callable[[EventLoopCaller], T]) -> T:
     """Run a blocking function in a worker thread and return its result.
 
     The function gets an object with which it can call asynchronous functions.

@@ -192,7 +192,7 @@ def decode_cursor(text: str | None, filters: Mapping[str, Any]) -> tuple[TimeRan
         are_integers = all(type(number) is int for number in (start, end, offset))
         if not are_integers or not 0 <= start < end <= MAX_STORED_TIME or not 0 <= offset < _MAX_OFFSET:
             raise ValueError("other content")
-    except (ValueError, TypeError, binascii.Error):
+    except ValueError, TypeError, binascii.Error:
         raise invalid_parameter("cursor", "invalid cursor; use one from a response of this endpoint") from None
     if digest != hash_parameters(filters):
         detail = "the cursor belongs to a request with other parameters; repeat them, or omit the cursor"

@@ -69,7 +69,7 @@ class MetricParameters(Parameters):
     metric: str = Field(min_length=1, description="Name of the metric.", examples=["queue.size"])
     type: MetricType | None = Field(None, description="Type of the metric, if the name has several.")
     unit: str | None = Field(None, description="Unit of the metric, if the name has several.", examples=["1"])
-    monotonic: Literal["false", "true"] | None = Field(
+    monotonic: Literal["true", "false"] | None = Field(
         None, description="Whether the sum is monotonic, if the name has both."
     )
     aggregation: (

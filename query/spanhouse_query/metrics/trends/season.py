@@ -31,7 +31,7 @@ class Phases:
         """Return the phase of the season at each time. times: steps since the start of the series."""
         if self.period is None:
             return np.zeros(len(times), np.int64)
-        phase = np.floor(np.mod(times / self.period, 1.0) * self.count + 1e-9).astype(np.int64)
+        phase: Integers = np.floor(np.mod(times / self.period, 1.0) * self.count + 1e-9).astype(np.int64)
         return phase % self.count
 
 

@@ -62,7 +62,7 @@ class Traffic(Measure):
         return np.array([level * divide(past.recent[0], past.recent[1]), totals[1], expected])
 
     def rank(self, totals: Floats) -> Floats:
-        return np.zeros_like(totals[0])
+        return np.zeros(totals.shape[1:])
 
     def find_ceiling(self, days: Floats, is_known: Floats) -> Floats:
         """Return the share of the requests that remains at this time of day, and their rate. A nightly job has 0."""

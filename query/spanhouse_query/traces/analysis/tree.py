@@ -174,7 +174,7 @@ async def read_trees(reader: Reader, extent: TraceExtent) -> dict[str, SpanTree]
 
 async def _add_call_details(reader: Reader, extent: TraceExtent, trees: Mapping[str, SpanTree]) -> dict[str, SpanTree]:
     """Return trees whose spans have the fields that tell a wrong clock from a wait."""
-    parameters = extent.parameters | {"trace_ids": bind_trace_ids(trees)}
+    parameters = {**extent.parameters, "trace_ids": bind_trace_ids(trees)}
     lines = await reader.json_lines(extent.with_copies(_CALL_DETAILS_SQL % (extent.where, MAX_SPANS)), **parameters)
     resources = await reader.rows(extent.with_copies(RESOURCE_HOSTS_SQL % extent.where), **parameters)
 

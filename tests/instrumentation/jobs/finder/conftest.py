@@ -6,7 +6,7 @@ import pytest
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
 
 from tests.demo.otlp_sink import otlp_sink
-from tests.instrumentation.environments import create_environment, require_newer_python
+from tests.instrumentation.environments import create_environment
 from tests.instrumentation.running import environment, run
 
 HERE = Path(__file__).parent
@@ -17,7 +17,7 @@ class Programs:
 
     def __init__(self, sink, folder):
         self.sink, self.folder = sink, copytree(HERE / "programs", folder / "programs")
-        self.bin_directory = create_environment(HERE / "requirements.txt", require_newer_python())
+        self.bin_directory = create_environment(HERE / "requirements.txt")
 
     def run(self, *command, **variables):
         variables |= {"PYTHONPATH": str(self.folder / "site-packages"), "SPANHOUSE_OTEL_EXIT_TIMEOUT": "60s"}
