@@ -170,7 +170,7 @@ def _compare_gauges(server: Server, written: set[WrittenPoint]) -> tuple[int, in
     """Return how many points are missing in PromQL, and how many are too many. Counters have their own test."""
     expected = Counter(point.at for point in written if not point.is_counter)
     seconds = math.ceil((max(expected) - min(expected)) / 1000) + 1
-    query = f'{{__name__=~"system_.+|spanhouse_agent_.+", __name__!~".+_total"}}[{seconds}s]'
+    query = f'{{__name__=~"system_.+|container_.+|spanhouse_agent_.+", __name__!~".+_total"}}[{seconds}s]'
     response = server.get("/prometheus/api/v1/query", {"query": query, "time": max(expected) / 1000})
     stored = Counter(round(at * 1000) for series in response["data"]["result"] for at, _ in series["values"])
     return (expected - stored).total(), (stored - expected).total()

@@ -50,6 +50,8 @@ def import_root(podman, name, packages, files=None):
     paths = [Path(line) for line in listed if line.startswith("/") and not _OMITTED.match(line)]
     # Packages name files in /lib, which is a link to /usr/lib.
     members = {path.parent.resolve() / path.name for path in paths if path.is_symlink() or path.exists()}
+    # The link to a library can lead to a newer one that belongs to no package.
+    members |= {path.resolve() for path in paths if ".so." in path.name and path.exists()}
     names = "\n".join(sorted(str(path.relative_to("/")) for path in members))
     archive = podman.state / f"{name}.tar"
     podman.output("tar", "-cf", archive, "-C", "/", "--no-recursion", "-T", "-", stdin=names)
