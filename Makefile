@@ -4,14 +4,13 @@
 
 VENV := .venv
 BIN := $(VENV)/bin
-HAS_CARGO := cargo --version >/dev/null 2>&1
 
 include tools/make/install.mk
 
 ##@ Common targets
 
 .PHONY: demo
-demo: install-demo ## Start Spanhouse and the demo shop, and print the URL of the web UI; Ctrl-C stops both
+demo: install ## Start Spanhouse and the demo shop, and print the URL of the web UI; Ctrl-C stops both
 	@exec $(BIN)/spanhouse demo --up
 
 .PHONY: run
@@ -19,7 +18,8 @@ run: install ## Start Spanhouse, with OTLP on ports 4317 and 4318, and the web U
 	@exec $(BIN)/spanhouse up
 
 .PHONY: install
-install: install-product ## Install Spanhouse, its native module and the demo shop into .venv; downloads Rust if necessary
+install: $(UV) ## Install Spanhouse, its native module, the agent and the demo shop into .venv
+	@$(INSTALL_CHECKOUT)
 
 PATHS :=
 # With these schedulers, pytest-xdist hangs or repeats a test after a worker has crashed.
@@ -45,9 +45,8 @@ lint: $(TOOLS) ## Check style, formatting, import directions, YAML, workflows an
 	$(BIN)/lint-imports
 	$(BIN)/yamllint --strict .
 	@if command -v actionlint >/dev/null; then set -x; actionlint; else echo "actionlint is missing: the workflows were not checked"; fi
-	@if $(HAS_CARGO); then cd native; export PYO3_PYTHON="$(abspath $(BIN))/python"; set -x; \
-		cargo fmt --check; cargo clippy --quiet --locked -- -D warnings; \
-	else echo "cargo is missing: native/ was not checked"; fi
+	cd native && cargo fmt --check
+	cd native && PYO3_PYTHON="$(abspath $(BIN))/python" cargo clippy --quiet --locked -- -D warnings
 
 .PHONY: types
 types: $(TOOLS) ## Check the types of the Python code with mypy --strict

@@ -9,7 +9,6 @@ from typing import final
 
 VERSION: str
 SCHEMA: int
-IS_OPTIMIZED: bool
 
 @final
 class TraceCounts:

@@ -206,7 +206,4 @@ mod spanhouse_native {
     /// The latest migration that changed the blocks or the arguments.
     #[pymodule_export]
     const SCHEMA: u32 = 42;
-
-    #[pymodule_export]
-    const IS_OPTIMIZED: bool = !cfg!(debug_assertions);
 }

@@ -1,13 +1,22 @@
-# Runs tools/install.py with the first interpreter that works. `make PYTHON=…` selects one.
-PYTHONS = $(if $(PYTHON),"$(PYTHON)",python3.14 python3 python python3.15 python3.13 python3.12 python3.11 $(BIN)/python)
-IS_USABLE := import sys, venv, ensurepip; sys.exit(sys.version_info < (3, 11))
-USABLE_PYTHON = $(shell for p in $(PYTHONS); do "$$p" -c '$(IS_USABLE)' >/dev/null 2>&1 && { echo "$$p"; break; }; done)
-NO_PYTHON = The installation needs Python 3.11 or newer with the venv and ensurepip modules (tried: $(PYTHONS)). \
-	Install one, or name it: make PYTHON=/path/to/python3.14
-PIP_INSTALL = $(BIN)/python tools/install.py --venv $(VENV) pip
+# Other targets have `install` or `install-tools` as their prerequisite. uv knows what is already installed, and builds
+# a package again if one of its `cache-keys` in pyproject.toml has changed.
+PYTHON ?= python3.15
+UV := $(BIN)/uv
+PIP_INSTALL := $(UV) pip install --python $(BIN)/python
+INSTALL_CHECKOUT := $(PIP_INSTALL) --requirements constraints/checkout.in \
+	--constraints constraints/dev.txt --build-constraints constraints/build.txt
 TOOLS := install-tools
 
-# Other targets have one of these as their prerequisite. The script knows what is already installed.
-.PHONY: install-uv install-demo install-tools install-product
-install-uv install-demo install-tools install-product: install-%:
-	@"$(or $(USABLE_PYTHON),$(error $(NO_PYTHON)))" tools/install.py --venv $(VENV) $*
+.PHONY: install-tools
+install-tools: $(UV)
+	@$(INSTALL_CHECKOUT) --requirements constraints/dev.txt
+
+$(UV): .python-version | toolchains
+	@tools/require.sh Python 3.15 https://www.python.org/downloads/ $(PYTHON)
+	$(PYTHON) -m venv --clear $(VENV)
+	$(BIN)/python -m pip install --quiet --disable-pip-version-check --constraint constraints/dev.txt uv
+
+.PHONY: toolchains
+toolchains:
+	@tools/require.sh Rust 1.100 https://rustup.rs/ cargo
+	@tools/require.sh Node.js 26 https://nodejs.org/en/download node

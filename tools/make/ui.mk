@@ -1,10 +1,10 @@
 ##@ Web UI and manual
 
-NPM := $(BIN)/python ui/build_hook.py
+NPM := npm --prefix ui
 
 define GENERATE_API_TYPES
-	$(NPM) --prefix api-types ci --prefer-offline
-	$(BIN)/python -m tests.web_page.openapi | $(NPM) --prefix api-types run generate
+	npm --prefix ui/api-types ci
+	$(BIN)/python -m tests.web_page.openapi | npm --prefix ui/api-types run generate
 endef
 
 .PHONY: api-types
@@ -21,7 +21,7 @@ schema-file: $(TOOLS) ## Generate docs/internals/schema.sql from the migrations
 
 .PHONY: node-modules
 node-modules: $(TOOLS) ## Install the npm packages of the web UI and the manual
-	$(NPM) ci --prefer-offline
+	$(NPM) ci
 
 .PHONY: docs
 docs: node-modules ## Build the manual as a site with search, and check its links
@@ -41,7 +41,7 @@ page-format: node-modules ## Format the files of the web UI that its linter chec
 
 .PHONY: page-dev
 page-dev: $(TOOLS) ## Serve the web UI with live reload; it uses the API of the Spanhouse on port 8080
-	@test -d ui/node_modules || $(NPM) ci --prefer-offline
+	@test -d ui/node_modules || $(NPM) ci
 	@$(NPM) run dev
 
 .PHONY: pictures
