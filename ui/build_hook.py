@@ -12,7 +12,9 @@ class WebBuildHook(BuildHookInterface[Any]):
     def dependencies(self) -> list[str]:
         """Fail without npm. Installers call this first, before they download the dependencies."""
         if self._has_sources() and not shutil.which("npm"):
-            self.app.abort("Spanhouse needs Node.js 26, but 'npm' is missing. Get it from https://nodejs.org/en/download")
+            self.app.abort(
+                "Spanhouse needs Node.js 26, but 'npm' is missing. Get it from https://nodejs.org/en/download"
+            )
         return []
 
     def initialize(self, version: str, build_data: dict[str, Any]) -> None:

@@ -1,7 +1,5 @@
 """Acknowledgements, with which users say that they work on an alert or incident."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import ClassVar

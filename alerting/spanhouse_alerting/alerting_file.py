@@ -1,7 +1,5 @@
 """The file of the option `alerting_file`, which names the other files and has the settings that they lack."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Annotated, Self

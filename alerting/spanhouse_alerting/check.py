@@ -1,7 +1,5 @@
 """Checks of files that find probable mistakes, in addition to the errors that make a file invalid."""
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence

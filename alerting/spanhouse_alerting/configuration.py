@@ -1,7 +1,5 @@
 """The configuration of all tenants, which is read from `alerting_file` and the files that it names."""
 
-from __future__ import annotations
-
 import glob
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Alerts that other programs evaluate and send, as Prometheus sends them to an Alertmanager."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import ClassVar

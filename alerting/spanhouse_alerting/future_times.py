@@ -4,8 +4,6 @@ Each wait of alerting counts from the time of a past event. If that time is in t
 Times that users have chosen, such as those of silences, stay. Rule groups and analyses check their own progress.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any

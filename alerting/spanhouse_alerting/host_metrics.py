@@ -3,8 +3,6 @@
 Agents, SDKs and the Collector use the names of OpenTelemetry. The node exporter and Prometheus' clients have their own.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass

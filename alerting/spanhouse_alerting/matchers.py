@@ -1,7 +1,5 @@
 """Conditions on labels, in the syntax of Alertmanager."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Prometheus metrics about alerting itself."""
 
-from __future__ import annotations
-
 from spanhouse_runtime.declared_metric import DeclaredMetrics, counter, gauge
 
 from spanhouse_alerting.notification import Attempt

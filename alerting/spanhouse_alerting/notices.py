@@ -1,7 +1,5 @@
 """Notifications that no rule causes: tests of receivers, and reports that alerting itself does not work."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from dataclasses import replace

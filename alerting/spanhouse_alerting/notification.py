@@ -1,7 +1,5 @@
 """Notifications and the attempts to deliver them."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import ClassVar, Literal, NamedTuple, TypeAlias
 

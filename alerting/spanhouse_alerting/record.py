@@ -1,7 +1,5 @@
 """The base class of everything that alerting stores."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from dataclasses import dataclass, replace
 from typing import ClassVar, Self

@@ -1,7 +1,5 @@
 """The content of a weekly report and its schedule, as alerting stores them. The package of monitors creates both."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import ClassVar, Literal, TypeAlias
 

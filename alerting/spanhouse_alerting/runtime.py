@@ -1,7 +1,5 @@
 """What all tasks of alerting in one process share."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Mapping

@@ -1,7 +1,5 @@
 """Alerting in one process, which follows the stored state and does the work while it is the leader."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Silences, with which users suppress notifications for some time."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import ClassVar, Literal
 

@@ -1,7 +1,5 @@
 """Computations over all alerts of a tenant, which take too long for the event loop."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """The current records of a tenant, in memory."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The configuration of a tenant together with the receivers that it has in the store."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

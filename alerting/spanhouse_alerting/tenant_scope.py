@@ -1,7 +1,5 @@
 """The tenant in what leaves Spanhouse, such as ids and links. `default` is omitted, as it is in requests."""
 
-from __future__ import annotations
-
 from urllib.parse import quote, urlencode
 
 from spanhouse_storage.tenant import DEFAULT_TENANT

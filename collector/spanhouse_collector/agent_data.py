@@ -1,7 +1,5 @@
 """What the token of an enrolled agent may send: the metrics of its host, and the checks of its location."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Base classes for work on the database that the collector does in the background, such as rollups."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Awaitable, Callable, Mapping
 from typing import Any, ClassVar, Protocol

@@ -1,7 +1,5 @@
 """The collector, which creates all components of telemetry collection, and starts and stops them in order."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import math

@@ -1,7 +1,5 @@
 """Configuration of the collector."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 

@@ -4,8 +4,6 @@ After a permanent error senders drop the data, because the same bytes would fail
 keep the data and try again. See "OTLP/gRPC Response" and "OTLP/HTTP Response" in the OTLP specification.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import StrEnum
 from http import HTTPStatus

@@ -1,7 +1,5 @@
 """Detection of times without new data, in which background jobs run less often to save CPU time."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable

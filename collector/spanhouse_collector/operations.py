@@ -1,7 +1,5 @@
 """HTTP endpoints for operators of a standalone collector."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The path of one signal through the collector, from an accepted request to ClickHouse."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 

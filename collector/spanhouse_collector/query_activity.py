@@ -4,8 +4,6 @@ The inserts of a segment cost about 70 ms of CPU before they store the first spa
 Their parts have to be merged too. So a query first waits for the data of its signals that is not stored yet.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Iterator

@@ -1,7 +1,5 @@
 """Validation, storage and acknowledgement of requests, which all transports share."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import time

@@ -1,7 +1,5 @@
 """The lease with which the collectors of a store elect the one that computes rollups."""
 
-from __future__ import annotations
-
 import logging
 import time
 

@@ -1,7 +1,5 @@
 """Routing of the resources of a request to the tenants that an attribute names (docs/reference/ingest.md)."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import time

@@ -4,8 +4,6 @@ A file tells each service how many of its traces to keep. Responses are the JSON
 (jaeger-idl, api_v2/sampling.proto).
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The job that deletes the oldest spans and logs while the store is larger than `max_data_size`."""
 
-from __future__ import annotations
-
 import logging
 import time
 from collections.abc import Sequence

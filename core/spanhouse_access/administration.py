@@ -1,7 +1,5 @@
 """What admins do with users, tokens and the audit log."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from spanhouse_access.audit.records import Event, Record, read_latest

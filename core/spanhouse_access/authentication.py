@@ -1,7 +1,5 @@
 """Identification of the client of a request."""
 
-from __future__ import annotations
-
 import hmac
 from base64 import b64decode
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The one place that decides whether a client may perform an action."""
 
-from __future__ import annotations
-
 from spanhouse_access.audit.records import Event
 from spanhouse_access.directory import Directory
 from spanhouse_access.errors import AccessError, Forbidden, Unauthenticated

@@ -1,7 +1,5 @@
 """The access control of one process."""
 
-from __future__ import annotations
-
 from prometheus_client import CollectorRegistry
 from spanhouse_storage import Store
 

@@ -1,7 +1,5 @@
 """Cache of the tokens and users that requests present."""
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The tables of access control in a store."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from prometheus_client import CollectorRegistry

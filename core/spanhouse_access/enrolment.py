@@ -3,8 +3,6 @@
 An agent creates its secret itself, and saves it before it asks. So it can repeat a request whose answer was lost.
 """
 
-from __future__ import annotations
-
 import json
 import secrets
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """Errors of access control. Their messages are meant for the client."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 INVALID_CREDENTIALS = "the API token is unknown, has expired or was revoked"

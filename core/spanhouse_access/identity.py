@@ -1,7 +1,5 @@
 """Who sends a request."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Literal, TypeAlias
 

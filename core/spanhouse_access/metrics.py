@@ -1,7 +1,5 @@
 """Metrics of access control. docs/reference/own-metrics.md is generated from these declarations."""
 
-from __future__ import annotations
-
 from prometheus_client import CollectorRegistry
 from spanhouse_runtime.declared_metric import DeclaredMetrics, counter
 

@@ -1,7 +1,5 @@
 """Where a request comes from: its client behind proxies, and the web page that has sent it."""
 
-from __future__ import annotations
-
 import logging
 import re
 from dataclasses import dataclass

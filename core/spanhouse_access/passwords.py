@@ -1,7 +1,5 @@
 """Hashes of passwords, and the rules for new ones (NIST SP 800-63B-4, 3.1.1.2)."""
 
-from __future__ import annotations
-
 import hashlib
 import hmac
 import re

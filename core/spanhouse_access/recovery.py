@@ -1,7 +1,5 @@
 """Recovery from the loss of rows in the tables of users and tokens. Any lost row may have taken access away."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import get_args
 

@@ -1,7 +1,5 @@
 """Roles, the tenants for which they hold, and the actions that they allow."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The API tokens as a collector knows them. It keeps all in memory, so that no known sender waits for the store."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from contextlib import suppress

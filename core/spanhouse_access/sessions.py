@@ -1,7 +1,5 @@
 """Signing in and out, and setting passwords."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 

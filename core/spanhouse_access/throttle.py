@@ -1,7 +1,5 @@
 """Limit of wrong passwords for each address. Names have no limit, because anybody could then lock out a user."""
 
-from __future__ import annotations
-
 import math
 from collections import OrderedDict
 from collections.abc import Callable

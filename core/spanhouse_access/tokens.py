@@ -1,7 +1,5 @@
 """API tokens, tokens of agents, sessions and invitations in the table `access_tokens`, which has only their hashes."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import re

@@ -1,7 +1,5 @@
 """The users in the table `access_users`."""
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections.abc import Callable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """The services behind addresses, as answered calls show them. Calls without an answer are then assigned to them."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Rules that decide which pairs of spans are calls between services (defined in docs/reference/service-map.md)."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Names that Spanhouse 0.1 exported and no longer uses, to be removed in the next incompatible release."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from collections.abc import Sequence
 

@@ -4,8 +4,6 @@ A long span counts at its end, so the other span can be near its start. A displa
 clock, arrived near the other span. Small tables list the minutes that have such spans. Usually there are none.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from string import Template
 from typing import NamedTuple, Self

@@ -1,7 +1,5 @@
 """Table of service map edges, which are read from stored rollups or computed from spans."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal, NamedTuple

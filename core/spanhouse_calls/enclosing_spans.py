@@ -8,8 +8,6 @@ These are two calls. If the spans arrive together, the native module gives `Repo
 Otherwise it cannot know the children, so matching finds them and takes that role away.
 """
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

@@ -1,7 +1,5 @@
 """The environments of resources, which are those of their calls."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from string import Template
 

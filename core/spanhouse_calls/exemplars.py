@@ -1,7 +1,5 @@
 """Example traces for the edges of the service map, such as the trace of the slowest call."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Grouping and lookup of rows by integer columns. Where the values are close together, a table replaces sorting."""
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.typing import NDArray
 

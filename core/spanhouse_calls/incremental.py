@@ -4,8 +4,6 @@ Matching finds spans by their keys, so the calls of a span depend only on the sp
 key with it, directly or through other spans. All other calls stay as they are.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Matching of calling spans with called spans, to find the edges of the service map (docs/adr/0007)."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, aclosing, nullcontext

@@ -4,8 +4,6 @@ The inner span is also stored as a called span. Its `key` refers to the outer sp
 An INTERNAL or SERVER span that calls a database or a model counts as a client span here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, replace
 

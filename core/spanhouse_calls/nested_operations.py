@@ -13,8 +13,6 @@ name decide. `local` spans speak a protocol such as HTTP, and `step` spans do no
 Most steps end long before their request, so chance says nothing about them. But they must fit into it.
 """
 
-from __future__ import annotations
-
 IS_UNDECIDED = "entry_type IN ('local', 'step')"
 # If a server leaks the contexts of its requests, a few of them overlap and look nested.
 _MIN_NESTED_SHARE = 0.01

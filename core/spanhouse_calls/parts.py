@@ -3,8 +3,6 @@
 A span and its parent are in one trace, so only span links lead from the traces of a part to others.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace

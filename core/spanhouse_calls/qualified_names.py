@@ -3,8 +3,6 @@
 The native module adds these qualifiers. Queries show them only where they tell equal names apart.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import numpy as np

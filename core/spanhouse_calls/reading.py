@@ -22,8 +22,6 @@ Take the minute 12:05, a lookback of 15 minutes, and so a clock skew of 5:
 A part can be a share of the traces. Parents and children are then searched only in these, but span links in all.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Awaitable, Callable, Collection, Mapping
 from dataclasses import dataclass, field, replace

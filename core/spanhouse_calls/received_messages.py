@@ -12,8 +12,6 @@ A span of the same service and destination is the inner span of a processing spa
 In the first two cases it can start later, within the lookback, if the outer span has links and has not failed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

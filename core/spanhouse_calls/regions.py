@@ -1,7 +1,5 @@
 """Sets of minutes in which spans are searched. Times are unix seconds at the start of a minute."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, replace

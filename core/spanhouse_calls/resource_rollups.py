@@ -1,7 +1,5 @@
 """Rollups of calls and requests by resource and minute (schema/0032_resource_rollups.sql)."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

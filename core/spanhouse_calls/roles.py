@@ -4,8 +4,6 @@ The roles follow from the column `sides` (schema/0010_native_blocks.sql). ClickH
 expressions for them than to read a minute of spans, so it only computes the keys.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

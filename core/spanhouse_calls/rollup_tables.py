@@ -4,8 +4,6 @@ Each minute, hour or day is written with a version. Its rows are valid once the 
 stored, which is the last row of the same insert (schema/0011_edge_versions.sql).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

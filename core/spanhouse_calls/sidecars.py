@@ -6,8 +6,6 @@ Matching finds a call for each arrow. The one in the middle gets a second row wi
 applications' spans. Queries give it the names of the workloads, and leave out the other two.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

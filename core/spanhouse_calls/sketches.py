@@ -1,7 +1,5 @@
 """Latency histograms in columns, so that many histograms can be merged at once (docs/adr/0004)."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """Tables of spans that call other services or are called, and pairs of a calling and a called span."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import IntEnum
 from typing import NamedTuple

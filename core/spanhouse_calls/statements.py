@@ -4,8 +4,6 @@ Collectors with spanhouse-native write one row for each span to `spans_v2`. The 
 span to `call_halves`. The arguments `spans` and `halves` are the conditions of a Region for these tables.
 """
 
-from __future__ import annotations
-
 from string import Template
 
 from spanhouse_storage.span_columns import has_failed, is_bookkeeping, start_ns

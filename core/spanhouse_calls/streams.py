@@ -10,8 +10,6 @@ span had another error than a cancellation or the deadline. Without the SERVER s
 shows that it is a stream.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

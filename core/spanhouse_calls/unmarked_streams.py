@@ -11,8 +11,6 @@ Requests and the edges of the map both use `unmarked_streams_sql`. It reads hist
 there is a long span, or a row of `red_1d` for which MAY_BE_STREAM holds. It needs the rows of all shards.
 """
 
-from __future__ import annotations
-
 import math
 
 from spanhouse_runtime.units import DAY_S, MINUTE_NS

@@ -1,7 +1,5 @@
 """The start and end of background tasks. Tasks that end with the function that starts them use a task group."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Callable, Coroutine

@@ -1,7 +1,5 @@
 """Detection of a system clock that was set back."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """Concurrent execution of independent queries."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Sequence
 from typing import Any
 

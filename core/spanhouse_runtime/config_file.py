@@ -1,7 +1,5 @@
 """YAML documents that are validated against a model, with errors that name the file and the line."""
 
-from __future__ import annotations
-
 import re
 from abc import abstractmethod
 from collections.abc import Iterable, Sequence

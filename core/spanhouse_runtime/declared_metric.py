@@ -1,7 +1,5 @@
 """Declaration of Prometheus metrics and their documentation."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Literal, cast
 

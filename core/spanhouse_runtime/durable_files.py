@@ -1,7 +1,5 @@
 """File operations whose results survive a power failure."""
 
-from __future__ import annotations
-
 import errno
 import fcntl
 import os

@@ -3,8 +3,6 @@
 The instrumentation and the web UI cannot import it. Their parsers are tested with the same examples.
 """
 
-from __future__ import annotations
-
 import re
 from decimal import Decimal
 

@@ -1,7 +1,5 @@
 """Characters that an editor does not show, which often come with text that is copied from a web page."""
 
-from __future__ import annotations
-
 import codecs
 import re
 import unicodedata

@@ -3,8 +3,6 @@
 The collector joins the lines of each record, and `send-logs` keeps them in one request.
 """
 
-from __future__ import annotations
-
 import codecs
 import json
 import re

@@ -1,7 +1,5 @@
 """Background work that continues after errors."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import time

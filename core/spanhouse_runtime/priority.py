@@ -1,7 +1,5 @@
 """The precedence of alerting rules over background work in the same process."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress

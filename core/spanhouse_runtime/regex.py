@@ -4,8 +4,6 @@ Python's `re` backtracks, so one silence could stop the process. Strings are pas
 encode a string again for each search, and rejects surrogates.
 """
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 from typing import Annotated, Any

@@ -1,7 +1,5 @@
 """Configuration files that are loaded again when they change, without a restart."""
 
-from __future__ import annotations
-
 import glob
 import logging
 import time

@@ -1,7 +1,5 @@
 """The memory and the cores that this process may use, which its cgroups can limit."""
 
-from __future__ import annotations
-
 import math
 import os
 from collections.abc import Iterator

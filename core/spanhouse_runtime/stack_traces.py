@@ -3,8 +3,6 @@
 Lines are only joined around a frame, so other text stays apart, even if it is indented.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 

@@ -1,7 +1,5 @@
 """Names of tenants, whose data is stored separately. Each HTTP request names its tenant in a header."""
 
-from __future__ import annotations
-
 import re
 
 TENANT_HEADER = "X-Scope-OrgID"

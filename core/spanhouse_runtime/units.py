@@ -1,7 +1,5 @@
 """Units of time and size. The suffix of a constant is its unit: MINUTE_MS is a minute in milliseconds."""
 
-from __future__ import annotations
-
 import re
 import time
 from fractions import Fraction

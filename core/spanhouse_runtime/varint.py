@@ -1,7 +1,5 @@
 """Encoding of variable-length integers (LEB128), which protobuf and ClickHouse's format `Native` use."""
 
-from __future__ import annotations
-
 
 def encode_varint(value: int) -> bytes:
     data = bytearray()

@@ -1,7 +1,5 @@
 """The ClickHouse settings of all clients, on the embedded engine and on servers. See also `user_profile`."""
 
-from __future__ import annotations
-
 from spanhouse_storage.engine import Settings
 
 # With another value, answers are wrong or statements fail. The start fails if a server forbids one of these.

@@ -3,8 +3,6 @@
 The indexes of traces and words stay local, so that a lookup reads only the cold parts that have its result.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from spanhouse_storage.config import ColdStorage

@@ -1,7 +1,5 @@
 """Reading of ClickHouse's binary format `Native` as numpy arrays, without a Python object per value."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence

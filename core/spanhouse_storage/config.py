@@ -1,7 +1,5 @@
 """Configuration of the database: engine, query limits, and how long data is stored."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Inserts that are repeated after the exchange of the tables. The copy has their spans, but not their token."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

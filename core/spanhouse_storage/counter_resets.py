@@ -7,8 +7,6 @@ unknown: a Collector that begins to scrape a running process sends it. Then only
 Rollups, PromQL and metric queries use this rule, so that they agree on increases.
 """
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 import numpy as np

@@ -6,8 +6,6 @@ failure, a log can lack an existing part, whose spans would be stored twice, or 
 would be lost.
 """
 
-from __future__ import annotations
-
 import fcntl
 import logging
 import os

@@ -1,7 +1,5 @@
 """Preparation of log records for the views, whose schema has only two levels of maps (0030_log_lines.sql)."""
 
-from __future__ import annotations
-
 import re
 import tempfile
 from collections.abc import Iterator, Sequence

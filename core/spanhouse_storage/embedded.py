@@ -1,7 +1,5 @@
 """ClickHouse engine that runs inside this process (chDB)."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import tempfile

@@ -1,7 +1,5 @@
 """Interface that the embedded ClickHouse engine and a ClickHouse server have in common."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path

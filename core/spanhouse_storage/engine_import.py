@@ -1,7 +1,5 @@
 """Import of chDB, which starts an engine that depends on the working directory and the time zone."""
 
-from __future__ import annotations
-
 import importlib
 import os
 import sys

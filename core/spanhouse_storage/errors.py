@@ -3,8 +3,6 @@
 The codes are listed at https://github.com/ClickHouse/ClickHouse/blob/master/src/Common/ErrorCodes.cpp.
 """
 
-from __future__ import annotations
-
 import re
 
 from clickhouse_connect.driver.exceptions import ClickHouseError

@@ -5,8 +5,6 @@ With a period of three days, at noon on January 10, the partitions up to January
 only the parts that end before noon go, by their names, because a late insert may add newer rows to that partition.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Mapping
 

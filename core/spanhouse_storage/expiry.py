@@ -4,8 +4,6 @@ The engine would act on a jump of the clock before this process notices it. So i
 for the tables that have expired rows by a clock that was just checked.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import time

@@ -8,8 +8,6 @@ one shows that such pauses are usual there, so it holds the expiry only for a mi
 of a year is more than twice the usual pause, and counts as a first jump again. So does any after a day without one.
 """
 
-from __future__ import annotations
-
 import logging
 import re
 import struct

@@ -5,8 +5,6 @@ same fields, in otlp.proto. Only the header is encoded here; the request body fo
 (field 4) is always the last field, and the checksum of the other fields (field 7) comes right before it.
 """
 
-from __future__ import annotations
-
 import re
 import struct
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """A gate at which statements wait while a store moves to another engine."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager

@@ -1,7 +1,5 @@
 """Ending the wait for an HTTP response from another thread, by closing the connection."""
 
-from __future__ import annotations
-
 import socket
 import threading
 from collections.abc import Iterator

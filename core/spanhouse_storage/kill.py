@@ -3,8 +3,6 @@
 The setting `kill_throw_if_noop` would prevent that, but older servers of the same cluster refuse it.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from clickhouse_connect.driver.client import Client

@@ -1,7 +1,5 @@
 """Ways to keep a lease: from a periodic job, during a block, and between blocking steps. All raise StoreError."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager, suppress

@@ -8,8 +8,6 @@ An epoch can put rows of other tables in force: the holder writes them with the 
 the lease with this id and their number. Readers use the rows once they see the epoch and that many rows.
 """
 
-from __future__ import annotations
-
 import logging
 import math
 import secrets

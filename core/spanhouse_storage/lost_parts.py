@@ -11,8 +11,6 @@ With any other number nothing is inserted, so the unfinished insert of another c
 
 # ruff: noqa: S608 - only constants, and names and expressions of the schema are inserted into statements
 
-from __future__ import annotations
-
 import hashlib
 import logging
 import time

@@ -3,8 +3,6 @@
 They remove no tables or columns, so that processes of the previous version can continue while the new version starts.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Access to the module spanhouse-native, which converts WAL segments to blocks of rows (docs/adr/0021)."""
 
-from __future__ import annotations
-
 from functools import cache
 from importlib.metadata import version
 from typing import TYPE_CHECKING, Any, NamedTuple, cast

@@ -1,7 +1,5 @@
 """The command that adds the native module to this installation of Spanhouse."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

@@ -1,7 +1,5 @@
 """The names of the parts of ClickHouse's tables: PARTITION_FIRST_LAST_LEVEL[_MUTATION]."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Pool of ClickHouse clients that run queries for asynchronous code. Queries can be cancelled."""
 
-from __future__ import annotations
-
 import threading
 import uuid
 from collections import deque

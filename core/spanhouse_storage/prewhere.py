@@ -3,8 +3,6 @@
 Subcolumns also result from functions such as `mapContains`, so only ClickHouse can tell which queries have them.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from typing import Any

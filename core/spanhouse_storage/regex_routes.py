@@ -3,8 +3,6 @@ r"""Readable names for routes that are regular expressions, as `/orders/{id}` fo
 These are the patterns and steps of native/src/traces/routes.rs, which explains them.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 
 from spanhouse_runtime.regex import compile_regex, encode

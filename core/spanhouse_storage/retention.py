@@ -1,7 +1,5 @@
 """Deletion of old data: each table gets a time limit, after which ClickHouse deletes its rows (docs/adr/0008)."""
 
-from __future__ import annotations
-
 import logging
 import time
 from collections.abc import Callable, Collection, Mapping

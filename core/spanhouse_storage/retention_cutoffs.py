@@ -4,8 +4,6 @@ On March 31, `retention_minutes` is raised from 30 to 90 days. The cutoff of thi
 February keep reading the rollups by hour, although February is now within the period. Functions raise StoreError.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping
 

@@ -1,7 +1,5 @@
 """Reading and inserting the rows of small tables: all of them, or none. `columns` is for large amounts."""
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Mapping, Sequence
 from typing import Any, Literal

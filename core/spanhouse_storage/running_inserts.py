@@ -1,7 +1,5 @@
 """Waiting for the inserts of all processes, which a change of their table does not wait for."""
 
-from __future__ import annotations
-
 import asyncio
 
 from spanhouse_storage.pool import QueryPool

@@ -1,7 +1,5 @@
 """Statements that change tables. On a cluster, replicas apply them one after the other."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from typing import Any

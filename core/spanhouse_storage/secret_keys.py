@@ -1,7 +1,5 @@
 """The keys that encrypt secrets, and the format of an encrypted value: `encrypted:1:KEY_ID:BASE64`."""
 
-from __future__ import annotations
-
 import base64
 import hmac
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Connection to a ClickHouse server over HTTP."""
 
-from __future__ import annotations
-
 import logging
 import math
 import socket

@@ -4,8 +4,6 @@ Spans and log records are stored with it: see native/src/resources.rs and the co
 of metrics stay as they were sent, because they determine the ids and the label `job` of series. So readers apply it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 
 from spanhouse_storage.span_columns import first_attribute

@@ -1,7 +1,5 @@
 """Ids for the server side of spans whose client side has the same id, as Zipkin allows and OTLP does not."""
 
-from __future__ import annotations
-
 import hashlib
 
 SERVER_ID_PREFIX = b"\x5e\x7b\xe7"

@@ -3,8 +3,6 @@
 The functions return SQL. prefix: the alias of the table with a dot, such as `s.`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from spanhouse_storage.regex_routes import is_regex_sql, readable_route_sql

@@ -5,8 +5,6 @@ until ClickHouse 26.10, and eight bytes since 26.11. A part does not record the 
 indexes of the other: they are foreign to it. The stable key has the same order, and four bytes in all versions.
 """
 
-from __future__ import annotations
-
 import logging
 import re
 from contextlib import suppress

@@ -4,8 +4,6 @@ A Merge table takes a fifth more time to plan. And on a cluster, ClickHouse avoi
 the lag of a Merge table.
 """
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """Disk space for signing in and for changes of users and tokens, which must work while the disk is full."""
 
-from __future__ import annotations
-
 import logging
 import os
 import threading

@@ -1,7 +1,5 @@
 """Functions to build SQL statements from names and settings. Values from users must be bound as parameters."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any

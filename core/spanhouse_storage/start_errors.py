@@ -1,7 +1,5 @@
 """The cause of a failed start of the embedded engine, which comes with kilobytes of SQL."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator

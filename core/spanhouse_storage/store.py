@@ -1,7 +1,5 @@
 """The database that the collector writes to and the query service reads from."""
 
-from __future__ import annotations
-
 import tempfile
 import threading
 import time

@@ -2,8 +2,6 @@
 
 # ruff: noqa: S608 - only constants, numbers and encrypted values are inserted into statements
 
-from __future__ import annotations
-
 import logging
 from typing import Any
 

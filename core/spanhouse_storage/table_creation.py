@@ -1,7 +1,5 @@
 """Rewriting of migrations, so that new tables have their settings and time limits at once. Each ALTER takes 5 ms."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 

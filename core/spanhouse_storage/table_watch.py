@@ -1,7 +1,5 @@
 """Detection of writes to tables, so that a periodic job can skip a step that has no work."""
 
-from __future__ import annotations
-
 from spanhouse_storage.store import Store
 
 

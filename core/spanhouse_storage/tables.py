@@ -1,7 +1,5 @@
 """One entry for each table and view of the schema: its place in a cluster, its retention, and how it is copied."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import Enum
 from typing import Literal

@@ -1,7 +1,5 @@
 """The setting with which ClickHouse hides the rows of other tenants, even if a query lacks its own condition."""
 
-from __future__ import annotations
-
 from clickhouse_connect.driver.client import Client
 
 from spanhouse_storage.cluster.layout import Layout

@@ -1,7 +1,5 @@
 """The HTTP connections of the ClickHouse driver, for servers behind proxies and load balancers."""
 
-from __future__ import annotations
-
 import re
 import uuid
 from contextlib import suppress

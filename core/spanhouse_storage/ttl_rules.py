@@ -1,7 +1,5 @@
 """The TTL clause of a table, which has the rule of the retention and may have further rules of an operator."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Size, growth and age of each kind of data, from ClickHouse's catalogue of parts."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace

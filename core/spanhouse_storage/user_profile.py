@@ -5,8 +5,6 @@ Then each request overrides the first two with 0, and a rollup that would ask fo
 constraint fixes `join_use_nulls`, the start fails. If one fixes `final`, which changes little, there is a warning.
 """
 
-from __future__ import annotations
-
 import logging
 import math
 from collections.abc import Iterable

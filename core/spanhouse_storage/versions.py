@@ -1,7 +1,5 @@
 """The versions of ClickHouse that Spanhouse works with."""
 
-from __future__ import annotations
-
 NEWEST_TESTED = (26, 12)
 """The version of chdb-core in pyproject.toml."""
 

@@ -4,8 +4,6 @@ No other process can write to this engine. While a count stays the same, a query
 rows, so a caller can keep its result instead of running it again. Only expired rows disappear without a statement.
 """
 
-from __future__ import annotations
-
 import re
 import threading
 from collections import Counter

@@ -1,7 +1,5 @@
 """How collectors tell the leader that the reports of agents wait in their WALs."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from spanhouse_runtime.periodic import Job

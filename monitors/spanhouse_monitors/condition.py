@@ -1,7 +1,5 @@
 """Problems of checks and hosts, which become alerts."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple, Self

@@ -1,7 +1,5 @@
 """Conversion of conditions to the alerts that alerting groups, routes and sends."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 

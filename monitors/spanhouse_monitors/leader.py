@@ -1,7 +1,5 @@
 """The work that only one process of a store does: it decides on checks, hosts and regions, and raises alerts."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Iterable

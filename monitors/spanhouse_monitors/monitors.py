@@ -1,7 +1,5 @@
 """The checks, agents and hosts that every server process reads from the store."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

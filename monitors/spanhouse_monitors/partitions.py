@@ -4,8 +4,6 @@ The topology shows a partition only while its previous window has the lost calls
 side, and lasts while these two send spans and no calls connect them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import cast
 

@@ -1,7 +1,5 @@
 """HTTP client for the query API."""
 
-from __future__ import annotations
-
 import json
 import random
 import re

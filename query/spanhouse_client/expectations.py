@@ -4,8 +4,6 @@ Each function waits, because spans arrive a second or two after a request. If th
 it raises AssertionError and shows the data that did.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Temporary Spanhouse server for integration tests."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

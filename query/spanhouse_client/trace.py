@@ -1,7 +1,5 @@
 """Traces as trees of spans, and comparison of a trace with an expected tree."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

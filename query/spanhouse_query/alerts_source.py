@@ -1,7 +1,5 @@
 """What the query service shows of alerting, which is a package above it."""
 
-from __future__ import annotations
-
 from typing import Any, Protocol
 
 

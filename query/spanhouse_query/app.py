@@ -1,7 +1,5 @@
 """The features of the query service, and the Starlette application that serves operations."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace

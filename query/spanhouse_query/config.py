@@ -1,7 +1,5 @@
 """Configuration of the query service."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from spanhouse_storage import Retention

@@ -1,7 +1,5 @@
 """JSON documents of users in the table `documents`, which all query services share."""
 
-from __future__ import annotations
-
 import secrets
 import time
 from dataclasses import asdict, dataclass

@@ -1,7 +1,5 @@
 """The definitions of "failing" and "slower", which all views share (docs/reference/health.md)."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from math import sqrt

@@ -1,7 +1,5 @@
 """Trace ids in the forms in which logs, headers and other tools show them."""
 
-from __future__ import annotations
-
 import base64
 import re
 

@@ -1,7 +1,5 @@
 """The API for the commands that manage access and data. It needs no running server."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """The HTTP API of Spanhouse, as commands use it."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Callable, Mapping, Sequence

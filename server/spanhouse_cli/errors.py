@@ -1,7 +1,5 @@
 """Errors that end a command of `spanhouse` with a message instead of a stack trace."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import click

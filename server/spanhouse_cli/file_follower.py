@@ -1,7 +1,5 @@
 """The files that `send-logs --follow` reads, which come and go if they are given as patterns."""
 
-from __future__ import annotations
-
 import glob
 import os
 from collections.abc import Iterator, Sequence

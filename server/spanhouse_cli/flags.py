@@ -1,7 +1,5 @@
 """Command-line flags for Spanhouse's configuration options."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Callable, Collection, Iterable
 from pathlib import Path

@@ -4,8 +4,6 @@ A position belongs to a name, and identifies the content that was read. If that 
 the reader of that name waits until the first has left the file, and continues from there.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import stat

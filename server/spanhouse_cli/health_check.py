@@ -3,8 +3,6 @@
 It runs every few seconds, so it imports little. `spanhouse status` needs five times as much CPU time.
 """
 
-from __future__ import annotations
-
 import os
 import socket
 import sys

@@ -1,7 +1,5 @@
 """The API of the query service inside a command, for stores that the command has opened itself."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from urllib.parse import unquote
 

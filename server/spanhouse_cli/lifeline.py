@@ -7,8 +7,6 @@ pipe closes, and the command stops as after SIGTERM. DIRECTORY, if not empty, is
 longer do it.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

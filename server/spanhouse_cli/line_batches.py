@@ -1,7 +1,5 @@
 """Where a batch of lines can end. The server joins only the lines of one request."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from spanhouse_runtime.log_layers import Line, read_streams

@@ -1,7 +1,5 @@
 """The steps between reading and sending lines: waiting for the rest of a record, and saving the position."""
 
-from __future__ import annotations
-
 import time
 from dataclasses import replace
 

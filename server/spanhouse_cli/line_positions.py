@@ -1,7 +1,5 @@
 """The saved positions from which `send-logs --follow` continues after a restart."""
 
-from __future__ import annotations
-
 import fcntl
 import hashlib
 import json

@@ -1,7 +1,5 @@
 """Delivery of log lines to a server, with retries."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Reading of complete lines from pipes and files."""
 
-from __future__ import annotations
-
 import codecs
 import os
 import re

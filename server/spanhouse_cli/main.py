@@ -1,7 +1,5 @@
 """The entry point of the command-line program `spanhouse`."""
 
-from __future__ import annotations
-
 import errno
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Formatting of tables, JSON, sizes, durations and ages for output on a terminal."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import time

@@ -1,7 +1,5 @@
 """HTTP requests of commands to a running Spanhouse."""
 
-from __future__ import annotations
-
 import http.client
 import os
 import ssl

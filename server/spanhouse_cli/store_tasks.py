@@ -1,7 +1,5 @@
 """Where `backup` and `verify` run: in the server that uses the store, or else in the command, with any schema."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 

@@ -1,7 +1,5 @@
 """Start and end of the access control in a server process."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import os

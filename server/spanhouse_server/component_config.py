@@ -1,7 +1,5 @@
 """Conversion of the user's settings into the configuration objects of the store, access and the collector."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from spanhouse_access.config import AccessConfig, ProviderConfig

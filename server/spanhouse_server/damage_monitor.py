@@ -1,7 +1,5 @@
 """The job that looks for damaged parts while a server runs, and its metrics."""
 
-from __future__ import annotations
-
 import time
 from collections import defaultdict
 from itertools import accumulate

@@ -3,8 +3,6 @@
 A Helm chart cannot tell an installation from an upgrade if another tool applies its output. The data directory can.
 """
 
-from __future__ import annotations
-
 import logging
 import shutil
 from contextlib import suppress

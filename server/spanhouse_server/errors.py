@@ -1,7 +1,5 @@
 """Errors that end the server process, with messages for its operator."""
 
-from __future__ import annotations
-
 
 class ServerError(Exception):
     """Error that prevents the server from starting or continuing."""

@@ -1,7 +1,5 @@
 """Warnings about server addresses that other machines can reach without access control or encryption."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from spanhouse_server.configuration.address import Addresses

@@ -4,8 +4,6 @@ With thousands of hosts or a large trace file, Python's own schedule stops the p
 again. Reference counting frees nearly all of these objects, also if they are frozen.
 """
 
-from __future__ import annotations
-
 import gc
 import sys
 import time

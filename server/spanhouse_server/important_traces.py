@@ -1,7 +1,5 @@
 """The job with which the leading collector keeps important traces."""
 
-from __future__ import annotations
-
 from spanhouse_alerting.commits.quotes import read_incident_examples
 from spanhouse_collector.background_job import BackgroundJob
 from spanhouse_query import QueryConfig

@@ -1,7 +1,5 @@
 """The agent that `spanhouse up` starts for checks from its own machine."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import os

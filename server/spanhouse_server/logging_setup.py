@@ -1,7 +1,5 @@
 """Configuration of log output to standard error, as text or JSON."""
 
-from __future__ import annotations
-
 import json
 import logging
 import sys

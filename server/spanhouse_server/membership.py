@@ -1,7 +1,5 @@
 """Composition of the election of a primary with a server process or a witness."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from contextlib import AsyncExitStack, suppress

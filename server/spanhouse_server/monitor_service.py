@@ -1,7 +1,5 @@
 """Composition of checks and hosts with the collector, alerting and the local agent."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from contextlib import AsyncExitStack

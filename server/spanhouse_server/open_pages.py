@@ -1,7 +1,5 @@
 """Middleware that tells the collector about open pages, for which it stores new data more often."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from contextlib import AbstractContextManager, nullcontext
 

@@ -1,7 +1,5 @@
 """Settings for the server process: memory allocation, garbage collection, threads and the limit of open files."""
 
-from __future__ import annotations
-
 import ctypes
 import gc
 import os

@@ -1,7 +1,5 @@
 """The part of `spanhouse promote` that runs in the process which owns the data directory."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import AsyncIterator

@@ -1,7 +1,5 @@
 """Files with TLS certificates, API keys, sampling rates and privacy rules, which are reloaded when they change."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """The file `spanhouse.json` in the data directory, by which other commands find the running server."""
 
-from __future__ import annotations
-
 import json
 import logging
 import os

@@ -1,7 +1,5 @@
 """The server process, which starts the store, the collector and the query API, and stops them in reverse order."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from contextlib import AsyncExitStack, suppress

@@ -5,8 +5,6 @@ once. A second SIGTERM is ignored, because supervisors often send one after a Ct
 group.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

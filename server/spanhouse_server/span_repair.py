@@ -1,7 +1,5 @@
 """The job that makes the stored spans independent of the version of ClickHouse, and its metric."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Checks of the memory and the data directory before a server starts."""
 
-from __future__ import annotations
-
 import logging
 import os
 import tempfile

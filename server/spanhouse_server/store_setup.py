@@ -1,7 +1,5 @@
 """What a server does with its store at the start: connect, check or migrate the schema, and set the retention."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import threading

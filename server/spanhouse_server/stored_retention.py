@@ -5,8 +5,6 @@ of the default of 7. If the start sets `retention_minutes` to 14 days, these sta
 outlive them.
 """
 
-from __future__ import annotations
-
 import logging
 from dataclasses import replace
 from typing import Any

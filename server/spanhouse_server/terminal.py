@@ -1,7 +1,5 @@
 """Protection of terminals against control characters in text from clients, which could forge lines."""
 
-from __future__ import annotations
-
 import re
 
 # C0, DEL and C1, characters that change the direction of text (Unicode's Bidi_Control), line and paragraph separators,

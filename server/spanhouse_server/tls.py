@@ -1,7 +1,5 @@
 """TLS certificates of the server, which are reloaded when their files change."""
 
-from __future__ import annotations
-
 import ssl
 from pathlib import Path
 

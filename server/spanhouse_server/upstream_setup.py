@@ -1,7 +1,5 @@
 """Composition of the sender of histograms from the options."""
 
-from __future__ import annotations
-
 import hashlib
 from functools import partial
 

@@ -1,7 +1,5 @@
 """The witness, a member that votes but has no store and never becomes the primary."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from contextlib import AsyncExitStack

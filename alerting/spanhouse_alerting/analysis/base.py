@@ -1,7 +1,5 @@
 """What all analyses have in common: their schedule, their result and their configuration."""
 
-from __future__ import annotations
-
 import re
 from abc import abstractmethod
 from collections.abc import Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Baselines, which report when a series differs from what is usual at this time of the week."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Mapping

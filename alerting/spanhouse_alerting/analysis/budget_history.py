@@ -1,7 +1,5 @@
 """The requests of an objective over its window, from which its burn-down follows."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

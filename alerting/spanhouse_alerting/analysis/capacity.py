@@ -1,7 +1,5 @@
 """Capacities, which forecast when a series reaches its limit."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Counters of the spans or log records that match a filter."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, ClassVar, Literal

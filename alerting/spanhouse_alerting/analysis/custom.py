@@ -1,7 +1,5 @@
 """Analyses that installed packages register with the entry point `spanhouse.analyses`."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import threading

@@ -9,8 +9,6 @@ A ramp of up to two days is a step, as in 10 10 10 10 10 20 20 20 20 20. A longe
 Missing values and days are NaN.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Literal
 

@@ -6,8 +6,6 @@ extrapolated from the highest deviations that lasted for three steps (peaks over
 itself exceeded it on too many days, as series with recurring bursts do.
 """
 
-from __future__ import annotations
-
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 from spanhouse_query.interface.series import Floats

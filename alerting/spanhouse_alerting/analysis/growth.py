@@ -10,8 +10,6 @@ Routine clean-ups will undo recent growth, and recurring peaks come on top of it
 the errors.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

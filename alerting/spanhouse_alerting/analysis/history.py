@@ -1,7 +1,5 @@
 """The history of a series, as the statistics of Insights take it."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Literal
 

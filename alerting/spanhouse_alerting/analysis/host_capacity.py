@@ -1,7 +1,5 @@
 """The built-in capacities: when the file systems and the memory of hosts are full."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 from dataclasses import dataclass

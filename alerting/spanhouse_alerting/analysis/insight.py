@@ -1,7 +1,5 @@
 """Insights, which are the results of analyses."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
 from typing import ClassVar

@@ -4,8 +4,6 @@ A process leaks if its memory has risen evenly for days, or in one run after the
 or the time between two sharp falls. A heap also holds garbage, so only its level after collections counts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from itertools import pairwise

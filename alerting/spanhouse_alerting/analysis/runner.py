@@ -1,7 +1,5 @@
 """Runs the analyses that are due, stores their series, and returns their insights and progress."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Sequence

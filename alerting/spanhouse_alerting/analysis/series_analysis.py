@@ -1,7 +1,5 @@
 """What baselines and capacities have in common: they analyse each series of an expression."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from itertools import chain
 from typing import Annotated

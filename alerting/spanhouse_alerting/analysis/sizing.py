@@ -4,8 +4,6 @@ For example, a disk of 100 GB that holds 70 GB and grows by 1 GB a day has 30 da
 so the recommended size, of which that is 80 %, is 200 GB.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Service level objectives: burn rates of the error budget, and the part of it that remains."""
 
-from __future__ import annotations
-
 import json
 import math
 import re

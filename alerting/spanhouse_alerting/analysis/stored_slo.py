@@ -1,7 +1,5 @@
 """Objectives that users manage through the API."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cached_property
 from typing import ClassVar

@@ -1,7 +1,5 @@
 """Periods in which a series is unusual for the time of day and week. docs/internals/insights.md has the method."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

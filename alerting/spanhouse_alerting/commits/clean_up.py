@@ -4,8 +4,6 @@ Statements list their rows by value, because replicated tables refuse mutations 
 on a lagging replica, and each statement can be interrupted or repeated.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from spanhouse_storage import QueryPool

@@ -1,7 +1,5 @@
 """The current version of each record, in memory."""
 
-from __future__ import annotations
-
 import heapq
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence

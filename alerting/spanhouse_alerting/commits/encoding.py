@@ -1,7 +1,5 @@
 """Conversion of records to and from JSON."""
 
-from __future__ import annotations
-
 import json
 import logging
 from collections.abc import Iterable, Mapping, Set

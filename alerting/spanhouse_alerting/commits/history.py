@@ -1,7 +1,5 @@
 """Earlier versions of records."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import cast
 

@@ -1,7 +1,5 @@
 """The journal, through which the processes of one store share the state of alerting."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from functools import reduce

@@ -3,8 +3,6 @@
 So a retry, the history and a finished notification hold only the first alerts of a group.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -3,8 +3,6 @@
 A deletion removes only the text, because a commit is only valid with all of its rows.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from spanhouse_storage import QueryPool

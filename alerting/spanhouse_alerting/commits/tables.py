@@ -1,7 +1,5 @@
 """Reading and writing of the tables `alert_changes` and `alert_acts`, which schema/0012_alerting.sql describes."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """One exchange with a recipient: its worker thread, time limit, connections and secrets."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import socket

@@ -1,7 +1,5 @@
 """HTTP requests to recipients, with their credentials, redirects and errors."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """A single HTTP request on a connection of an exchange, directly or through a proxy."""
 
-from __future__ import annotations
-
 import base64
 import logging
 import socket

@@ -1,7 +1,5 @@
 """A notification as one integration sends it, with its rendered templates."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import logging

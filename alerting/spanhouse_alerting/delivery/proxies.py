@@ -1,7 +1,5 @@
 """The choice of a proxy for a request, and connections through SOCKS 5."""
 
-from __future__ import annotations
-
 import socket
 from ipaddress import ip_address
 from urllib.parse import unquote

@@ -1,7 +1,5 @@
 """SMTP sessions, with the time limits and the meaning of replies in RFC 5321."""
 
-from __future__ import annotations
-
 import base64
 import hmac
 import re

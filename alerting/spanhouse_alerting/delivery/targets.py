@@ -1,7 +1,5 @@
 """The addresses that receivers from the API may call. The agent, a separate distribution, has the same syntax."""
 
-from __future__ import annotations
-
 import re
 import socket
 import unicodedata

@@ -1,7 +1,5 @@
 """Levels of errors, latency or traffic that users have accepted as usual."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import lru_cache
 from typing import ClassVar

@@ -1,7 +1,5 @@
 """The alerts of a tenant while rules are evaluated: which rule they belong to, and their new versions."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace

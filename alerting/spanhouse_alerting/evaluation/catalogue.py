@@ -1,7 +1,5 @@
 """The metrics that a tenant has, which are looked up once for all rules."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter, defaultdict
 from collections.abc import Collection, Hashable, Mapping, Sequence

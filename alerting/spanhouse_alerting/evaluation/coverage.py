@@ -6,8 +6,6 @@ series and alerts of a rule that differ only in these. The alert takes the serie
 raise no second alert. Those that follow later are other problems.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 

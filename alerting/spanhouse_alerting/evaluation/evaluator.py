@@ -13,8 +13,6 @@ evaluated for 12:00, a call at 12:03:20 evaluates 12:01, 12:02 and 12:03. Each c
 Times are in milliseconds.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace

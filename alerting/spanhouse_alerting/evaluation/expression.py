@@ -1,7 +1,5 @@
 """The parsed expression of a rule, and its evaluation together with the distance from its threshold."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """The former names of the queues and databases in alerts, by which silences and routes still select them."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The alert about a group with rules that keep failing."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from spanhouse_alerting.alert import Alert, fingerprint

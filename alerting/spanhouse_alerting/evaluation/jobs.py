@@ -1,7 +1,5 @@
 """The evaluation of one rule at some instants, from series that were read for many rules."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress

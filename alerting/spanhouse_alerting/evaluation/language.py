@@ -1,7 +1,5 @@
 """The choice between PromQL and LogQL for a rule that is valid in both, such as `rate({app="shop"}[5m]) > 1`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from spanhouse_query.interface.logql import Language, LogQuery, has_records, parse_rule, rule_languages

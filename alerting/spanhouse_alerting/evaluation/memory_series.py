@@ -1,7 +1,5 @@
 """Series that rules read from memory: `ALERTS`, and the results of recording rules during a replay."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 import numpy as np

@@ -5,8 +5,6 @@ its own inputs. To find out, the rule is evaluated again. That needs no state, a
 whose series are absent.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """The settings that apply to all rules of a tenant."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 

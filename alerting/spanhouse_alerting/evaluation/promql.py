@@ -1,7 +1,5 @@
 """Evaluation of single PromQL expressions for a tenant."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import cast
 

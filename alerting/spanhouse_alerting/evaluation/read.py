@@ -1,7 +1,5 @@
 """The unit in which rules plan and share their access to the store."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from spanhouse_query.interface.series import Grouping, Selector, WindowQuery

@@ -4,8 +4,6 @@ For few series, planning a statement costs more than its rows. The embedded engi
 arrive, so rules for missing data need no statement.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

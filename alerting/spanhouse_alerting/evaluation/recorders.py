@@ -1,7 +1,5 @@
 """Destinations of the series of recording rules: the store, or memory during a replay."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 

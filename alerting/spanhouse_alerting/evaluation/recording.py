@@ -1,7 +1,5 @@
 """Storage of computed series, which PromQL then finds under exactly their names and labels."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from itertools import islice
 from typing import TypeAlias

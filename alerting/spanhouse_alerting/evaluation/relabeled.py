@@ -4,8 +4,6 @@ Labels apply to the past too, so such a series was already true at the previous 
 until it resolves, and has those of the series as its `coverage`.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Mapping
 from functools import cache

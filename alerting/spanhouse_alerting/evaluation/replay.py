@@ -1,7 +1,5 @@
 """Evaluation of a rule group on past data, without storing anything."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 

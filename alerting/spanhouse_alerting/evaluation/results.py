@@ -1,7 +1,5 @@
 """The series that a rule produces, with its labels applied, and whether their data still exists."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import chain

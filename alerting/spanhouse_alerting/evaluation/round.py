@@ -1,7 +1,5 @@
 """One round of evaluation: plans the reads of all jobs, shares them, and passes each result on."""
 
-from __future__ import annotations
-
 import logging
 import math
 from collections import defaultdict

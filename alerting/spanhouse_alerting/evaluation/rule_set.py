@@ -1,7 +1,5 @@
 """The rules of a tenant, prepared once for all evaluations."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The labels `team` and `environment` that a new alert gets from the resources of its service."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Mapping
 from dataclasses import replace

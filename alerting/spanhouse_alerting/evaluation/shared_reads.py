@@ -3,8 +3,6 @@
 A query costs about 50 ms of CPU, almost regardless of how many metrics it reads.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Sequence

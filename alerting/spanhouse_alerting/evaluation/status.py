@@ -1,7 +1,5 @@
 """The progress of rule groups and the health of their rules."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import ClassVar, Literal, TypeAlias
 

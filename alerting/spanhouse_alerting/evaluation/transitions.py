@@ -1,7 +1,5 @@
 """The state machine of an alert. Each function returns the next version, or the same object if nothing changes."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from spanhouse_alerting.alert import Alert, Resolution

@@ -1,7 +1,5 @@
 """The reads of `spanhouse_service_unusual`, which depend on the alerts of their rule."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field

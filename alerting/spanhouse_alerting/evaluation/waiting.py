@@ -6,8 +6,6 @@ come later. There are two exceptions. A selector without a name waits for no rul
 stop rules that have nothing to do with calls. And alerts that read `ALERTS` do not wait for each other.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from spanhouse_query.interface.tenant_data import InexactCalls

@@ -1,7 +1,5 @@
 """Settings of connections to recipients: addresses, secrets, TLS, and Alertmanager's `http_config`."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """What all entries of receivers have in common, and the `global` settings that they inherit."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 from collections.abc import Iterator

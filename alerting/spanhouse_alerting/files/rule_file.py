@@ -4,8 +4,6 @@ The checks are those of `promtool check rules`. In addition, an expression must 
 which Prometheus notices only when it evaluates the rule.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import count

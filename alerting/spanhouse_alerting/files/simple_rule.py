@@ -1,7 +1,5 @@
 """Alerting rules that are described by a measure and a threshold, as the form of the web UI writes them."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator, Sequence
 from typing import Literal, Self

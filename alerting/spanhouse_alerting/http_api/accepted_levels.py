@@ -1,7 +1,5 @@
 """Endpoints that accept the level of an alert, or of the alerts of an incident, as usual."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from pydantic import Field

@@ -1,7 +1,5 @@
 """Endpoints that acknowledge alerts and incidents."""
 
-from __future__ import annotations
-
 from pydantic import Field
 from spanhouse_query.interface.endpoints import Instant, Parameters, conflict, not_found
 from spanhouse_query.interface.tenant_data import RequestContext

@@ -1,7 +1,5 @@
 """The endpoint that lists alerts."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Annotated, Self
 

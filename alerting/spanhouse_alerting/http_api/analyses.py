@@ -1,7 +1,5 @@
 """Endpoints for the results of analyses."""
 
-from __future__ import annotations
-
 from pydantic import Field, field_validator
 from spanhouse_query.interface.endpoints import Duration, ListMeta, Parameters
 from spanhouse_query.interface.tenant_data import RequestContext

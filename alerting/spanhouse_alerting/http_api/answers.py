@@ -1,7 +1,5 @@
 """Response models of the native API. Instants are strings of nanoseconds since 1970, durations are nanoseconds."""
 
-from __future__ import annotations
-
 from typing import Any, Literal, TypeAlias
 
 from pydantic import Field

@@ -1,7 +1,5 @@
 """The endpoint for charts of baselines, which show values in their expected ranges."""
 
-from __future__ import annotations
-
 import math
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The decorator for handlers that change rules, objectives or receivers."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from functools import wraps
 

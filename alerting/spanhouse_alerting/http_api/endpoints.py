@@ -1,7 +1,5 @@
 """The endpoints of alerting. Their handlers depend on `Alerting`."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from spanhouse_access.roles import Action

@@ -1,7 +1,5 @@
 """Whether users have acknowledged or silenced incidents."""
 
-from __future__ import annotations
-
 from spanhouse_alerting.acknowledgement import Acknowledgement
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.http_api.answers import AcknowledgementAnswer, SilencedAnswer

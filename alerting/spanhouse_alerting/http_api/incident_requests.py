@@ -1,7 +1,5 @@
 """Endpoints that ask the leader to analyze, split or merge incidents."""
 
-from __future__ import annotations
-
 import secrets
 from typing import Literal
 

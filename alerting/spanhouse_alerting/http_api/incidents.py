@@ -9,8 +9,6 @@ versions, and from its alerts, acknowledgements and notifications. Reads from th
 says that versions of the incident, or of its alerts, acknowledgements or notifications, may be missing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby, pairwise
 

@@ -1,7 +1,5 @@
 """What the lists of the native API share: a time range, and records from memory or from the history."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Hashable
 from operator import attrgetter
 from typing import Self

@@ -1,7 +1,5 @@
 """Endpoints that list notifications and send tests."""
 
-from __future__ import annotations
-
 from anyio import to_thread
 from pydantic import Field
 from spanhouse_query.interface.endpoints import Parameters, not_found

@@ -1,7 +1,5 @@
 """The endpoints of Prometheus' API for rules and alerts, which Grafana's alert lists use."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Any, Literal
 

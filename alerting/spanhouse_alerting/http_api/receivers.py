@@ -1,7 +1,5 @@
 """Endpoints that list, store and test receivers. No answer contains a secret."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import Annotated, Literal
 

@@ -1,7 +1,5 @@
 """The endpoint that tries a rule group on past data, and the routes on its alerts."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import Self

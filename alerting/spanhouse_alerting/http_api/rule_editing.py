@@ -1,7 +1,5 @@
 """Endpoints that change single rules: simple ones that users create, and built-in ones."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any, Literal, Self
 

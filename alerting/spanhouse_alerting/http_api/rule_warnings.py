@@ -1,7 +1,5 @@
 """Warnings about rules that miss data, or get estimates. They are searched on request, so evaluations cost no more."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from contextlib import suppress
 from functools import lru_cache

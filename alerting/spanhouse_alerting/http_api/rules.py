@@ -1,7 +1,5 @@
 """Endpoints that list rules, and manage the rule groups that are stored instead of written in files."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace

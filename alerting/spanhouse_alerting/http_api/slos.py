@@ -1,7 +1,5 @@
 """Endpoints for service level objectives and their error budgets."""
 
-from __future__ import annotations
-
 import json
 
 import numpy as np

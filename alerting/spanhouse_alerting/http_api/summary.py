@@ -1,7 +1,5 @@
 """The state of alerting that every web page shows, and its revision for the stream. Both come from memory."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

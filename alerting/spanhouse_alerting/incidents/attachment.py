@@ -12,8 +12,6 @@ An origin without a new alert takes one from another incident once two successiv
 incident that a user has split or merged. One whose route no longer fails stays where it is, until it ends.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """What the error of a failed call says: how the call got no answer, or that a database has rejected its statement."""
 
-from __future__ import annotations
-
 import re
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The edges of the service map, and which of them have become worse. `graph_reading.py` reads them from rollups."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence, Set
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """Incidents together with their current alerts, while a round changes them."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 

@@ -12,8 +12,6 @@ In the call graph, the keys of `first_calls` are the edges as (client, server), 
 services. Alerts and the graph have times in milliseconds, and queries in nanoseconds.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Sequence, Set
 from dataclasses import replace

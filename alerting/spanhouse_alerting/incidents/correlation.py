@@ -16,8 +16,6 @@ graph has been read: it is not examined yet, and it joins others as a new alert 
 The caller commits the resulting records. Times are in milliseconds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from functools import partial

@@ -12,8 +12,6 @@ A node is what an alert is about: a service, database, queue or host. The title 
 The title also names the only route of the cause, or else of all alerts: "POST /orders in checkout fails".
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Sequence

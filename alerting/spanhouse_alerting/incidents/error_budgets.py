@@ -1,7 +1,5 @@
 """The incident of an outage that has used up an error budget. Alerts of objectives can fire long after the others."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from spanhouse_runtime.units import MINUTE_MS

@@ -8,8 +8,6 @@ failure began at a node, and for `latency`, how much time the node adds to an af
 Long lists and texts are cut. A long filter (`q`, `logs_q`, `metrics_q`) is left out as a whole.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 
 from spanhouse_query.interface.explanations import (

@@ -1,7 +1,5 @@
 """When the cause of an incident is searched, and what the result changes."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """The first cause of an incident, which needs no query: the node at which most of its failures or added time begin."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence, Set
 from dataclasses import replace

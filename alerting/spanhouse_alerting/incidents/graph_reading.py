@@ -1,7 +1,5 @@
 """The comparison of the last minutes of requests and calls with their past, from which the call graph is built."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace

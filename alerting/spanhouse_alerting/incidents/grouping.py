@@ -1,7 +1,5 @@
 """The decision which groups of alerts belong to the same incident: those with one origin, or else connected ones."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence, Set
 from functools import cache

@@ -11,8 +11,6 @@ is slow, wait for a thread because others wait for that call, or are refused by 
 harm is passed on too.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Set
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Incidents, their causes, and the nodes of the service map that alerts are about."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """The requests of services and the calls on edges in a time range, in a form that is cheap for large maps."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
 from typing import NamedTuple, TypeAlias

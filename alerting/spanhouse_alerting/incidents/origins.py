@@ -7,8 +7,6 @@ The alerts of `proxy` and `frontend` have the origins `catalog` and `payment`, o
 `frontend` is none. Nodes with a common reason, such as one new error of all their callers, are one origin.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Set
 from typing import NamedTuple

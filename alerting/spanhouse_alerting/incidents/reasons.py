@@ -9,8 +9,6 @@ For example:
     orders → billing, fraud             both suffer, and get 50 times as many messages        one origin, with the queue
 """
 
-from __future__ import annotations
-
 import logging
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """What users ask the leader to do with an incident."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import ClassVar, Literal
 

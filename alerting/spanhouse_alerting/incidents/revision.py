@@ -1,7 +1,5 @@
 """What new alerts and a new call graph change in the cause and the description of an incident."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence, Set
 from dataclasses import replace
 

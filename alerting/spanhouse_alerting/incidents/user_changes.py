@@ -1,7 +1,5 @@
 """How the leader carries out the requests of users."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from spanhouse_alerting.acknowledgement import Acknowledgement, find_acknowledgement

@@ -1,7 +1,5 @@
 """The searches for the causes of a tenant's incidents, which run beside the evaluation of its rules."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """The call graph of a tenant, which is read beside the rules, so that the grouping of alerts waits for no query."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Callable, Sequence

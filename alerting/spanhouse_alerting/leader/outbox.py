@@ -1,7 +1,5 @@
 """Delivery of the stored notifications of one tenant."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Regular requests to other systems: alerts for `alertmanagers`, and the heartbeat."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The time in which this process is the leader."""
 
-from __future__ import annotations
-
 import asyncio
 
 from spanhouse_runtime.background import start_task

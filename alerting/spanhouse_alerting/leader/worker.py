@@ -1,7 +1,5 @@
 """The rounds in which the leader processes one tenant, from its rules to its notifications."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import time

@@ -1,7 +1,5 @@
 """The receivers of a tenant, and which of their integrations a notification is for."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 

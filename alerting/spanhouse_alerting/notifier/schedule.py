@@ -5,8 +5,6 @@ only that one. While it is slow or has a long queue, it gets several at once. A 
 ones of its group or its alerts, but not for the retries of others: a recipient may refuse just one message or channel.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable
 from dataclasses import dataclass, field

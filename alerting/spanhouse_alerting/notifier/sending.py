@@ -1,7 +1,5 @@
 """Attempts to deliver a notification, and reports of their failure."""
 
-from __future__ import annotations
-
 import logging
 import math
 from collections import Counter

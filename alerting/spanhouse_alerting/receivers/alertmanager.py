@@ -1,7 +1,5 @@
 """Alerts for the API of an Alertmanager, or for that of another Spanhouse."""
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """Messages to the webhooks of Discord."""
 
-from __future__ import annotations
-
 import re
 from importlib.metadata import version
 from urllib.parse import quote

@@ -1,7 +1,5 @@
 """Emails."""
 
-from __future__ import annotations
-
 import html
 import re
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """JSON documents whose strings are templates, such as the `payload` of a webhook."""
 
-from __future__ import annotations
-
 import json
 import re
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Notifications in the log."""
 
-from __future__ import annotations
-
 import logging
 
 from spanhouse_alerting.delivery.exchange import single_line, truncate

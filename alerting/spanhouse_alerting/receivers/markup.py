@@ -1,7 +1,5 @@
 """Escaping for chat services. Templates can mention people and disguise links, but labels and annotations cannot."""
 
-from __future__ import annotations
-
 import html
 import re
 

@@ -1,7 +1,5 @@
 """Messages to the incoming webhooks of Mattermost."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from spanhouse_runtime.config_file import Problem, Section

@@ -1,7 +1,5 @@
 """Alerts for the Alert API of Opsgenie."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from functools import partial

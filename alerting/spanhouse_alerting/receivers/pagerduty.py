@@ -1,7 +1,5 @@
 """Events for PagerDuty's Events API."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Any, Self

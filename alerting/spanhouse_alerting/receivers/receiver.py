@@ -1,7 +1,5 @@
 """Receivers in the format of Alertmanager."""
 
-from __future__ import annotations
-
 from collections import Counter
 from importlib.metadata import entry_points
 from typing import Any, Self

@@ -1,7 +1,5 @@
 """A report in the markup of a service, within its size limit."""
 
-from __future__ import annotations
-
 import html
 import re
 import sys

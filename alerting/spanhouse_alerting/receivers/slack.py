@@ -1,7 +1,5 @@
 """Messages to Slack."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Self

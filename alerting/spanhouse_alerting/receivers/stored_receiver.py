@@ -4,8 +4,6 @@ They have only the keys that `TYPES` lists, so they cannot name files, proxies o
 from `global`, and contain no templates.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace

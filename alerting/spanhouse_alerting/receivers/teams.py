@@ -1,7 +1,5 @@
 """Adaptive Cards for the workflows of Microsoft Teams."""
 
-from __future__ import annotations
-
 from spanhouse_alerting.delivery.exchange import truncate
 from spanhouse_alerting.delivery.http import encode_json, request
 from spanhouse_alerting.delivery.message import Message

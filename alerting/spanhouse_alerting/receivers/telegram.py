@@ -1,7 +1,5 @@
 """Messages of a Telegram bot."""
 
-from __future__ import annotations
-
 import html
 import re
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Webhooks, with version 4 of Alertmanager's payload or a custom one."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from functools import partial

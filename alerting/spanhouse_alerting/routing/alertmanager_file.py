@@ -1,7 +1,5 @@
 """The configuration file of Alertmanager."""
 
-from __future__ import annotations
-
 import glob
 import re
 from collections.abc import Iterator, Mapping, Sequence

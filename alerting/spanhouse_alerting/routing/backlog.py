@@ -1,7 +1,5 @@
 """Limits on the notifications that wait for a receiver that is down."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import replace

@@ -22,8 +22,6 @@ Each call derives the members from the state, and computes when each group is du
 notification, and the records that remember it. Nothing is sent or stored here. Times are in milliseconds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple

@@ -13,8 +13,6 @@ stored in its `Announcement`, which outlasts the alert until its end is reported
 A suppressed alert stays a member. Then news.py decides whether a group is notified, and dispatch.py when.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass, replace
 

@@ -14,8 +14,6 @@ The severity is that of the most severe alert. That of the incident also rises w
 alerts that this receiver does not get.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """The sections of `alerting_file` that concern routing: maintenance windows and escalations."""
 
-from __future__ import annotations
-
 from typing import Self
 
 from pydantic import Field, model_validator

@@ -1,7 +1,5 @@
 """Routes that no alert can reach."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 

@@ -1,7 +1,5 @@
 """The records with which dispatch remembers what receivers have been told."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import ClassVar, Literal, TypeAlias

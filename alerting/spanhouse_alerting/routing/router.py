@@ -1,7 +1,5 @@
 """The router, which knows where an alert goes and what suppresses it."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass

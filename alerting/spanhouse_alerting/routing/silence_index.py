@@ -1,7 +1,5 @@
 """The active silences of a tenant. A change of one silence costs one match for each alert, and visits no other one."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, insort
 from dataclasses import dataclass, field
 from itertools import takewhile

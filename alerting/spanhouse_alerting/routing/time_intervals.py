@@ -1,7 +1,5 @@
 """Recurring periods, in the format of Alertmanager's `time_intervals`."""
 
-from __future__ import annotations
-
 import calendar
 import re
 from collections.abc import Mapping

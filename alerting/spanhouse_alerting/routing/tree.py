@@ -1,7 +1,5 @@
 """The routing tree, with inherited settings resolved."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace

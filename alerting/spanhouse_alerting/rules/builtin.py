@@ -1,7 +1,5 @@
 """Reading of the built-in rule files."""
 
-from __future__ import annotations
-
 from functools import cache
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The built-in rules in words, for lists and forms."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import NamedTuple
 

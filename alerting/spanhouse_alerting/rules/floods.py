@@ -1,7 +1,5 @@
 """The series `traces_flood_share`: which clients cause a surge of requests, with their share of a minute's requests."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from spanhouse_query.interface.series import METRIC_NAME

@@ -1,7 +1,5 @@
 """The PromQL and the templates for the placeholders of `hosts.yaml`, such as `${cpu_busy}`."""
 
-from __future__ import annotations
-
 import re
 
 from spanhouse_query.interface.metric_sources import AGENT_JOB

@@ -1,7 +1,5 @@
 """The levels that the alerts of built-in rules report, for users who accept them."""
 
-from __future__ import annotations
-
 from functools import cache
 
 from spanhouse_query.interface.metric_sources import UNUSUAL_GAUGE, Question

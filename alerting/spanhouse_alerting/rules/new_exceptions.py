@@ -1,7 +1,5 @@
 """The series `traces_new_exceptions`, which counts the exceptions that a release has introduced."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping
 

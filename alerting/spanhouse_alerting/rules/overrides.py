@@ -1,7 +1,5 @@
 """Changes that users make to built-in rules."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from typing import ClassVar

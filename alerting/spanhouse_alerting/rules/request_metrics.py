@@ -5,8 +5,6 @@ no news, but 360 are, so the series gets 0.6. While the alert fires, the day bef
 however long the outage lasts. Below 15 %, the series gets 0, which ends the alert.
 """
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from collections.abc import Collection, Iterable

@@ -1,7 +1,5 @@
 """The number with which the expression of a rule compares its values."""
 
-from __future__ import annotations
-
 import math
 import re
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ Members group alerts at different times, and may see an alert begin or end at di
 single changes and their periods, not the ids of notifications.
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import NamedTuple

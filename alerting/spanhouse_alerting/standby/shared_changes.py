@@ -1,7 +1,5 @@
 """Silences and acknowledgements, which apply to all members. The latest version wins."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
 

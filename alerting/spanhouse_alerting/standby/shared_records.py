@@ -1,7 +1,5 @@
 """Conversion of rules, objectives, receivers and report schedules to and from the configuration of a group."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
 

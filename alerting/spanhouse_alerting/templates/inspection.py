@@ -4,8 +4,6 @@ All branches run with example data and the real functions. An error counts only 
 MismatchError, or an error that constants cause.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple, TypeAlias

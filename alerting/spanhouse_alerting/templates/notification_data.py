@@ -4,8 +4,6 @@ Spanhouse adds `.Title` and `.Cause` of the incident, `.Reason` of the notificat
 `.GroupKey` and `.Tenant`. To each alert it adds `.Severity`, `.Resolution`, `.Ending` and `.IsFlapping`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Templates of notifications, with the functions of Alertmanager."""
 
-from __future__ import annotations
-
 import base64
 import json
 import re

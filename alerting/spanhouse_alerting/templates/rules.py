@@ -1,7 +1,5 @@
 """Templates in the labels and annotations of rules, with the functions of Prometheus."""
 
-from __future__ import annotations
-
 import ipaddress
 import re
 import time

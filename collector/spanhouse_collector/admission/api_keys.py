@@ -5,8 +5,6 @@
 Keys have 256 random bits, so a slow password hash would not protect them any better.
 """
 
-from __future__ import annotations
-
 import errno
 import hashlib
 import hmac

@@ -1,7 +1,5 @@
 """Authentication of telemetry senders, which also determines the tenant that their data belongs to."""
 
-from __future__ import annotations
-
 import logging
 import secrets
 from collections.abc import Callable, Mapping

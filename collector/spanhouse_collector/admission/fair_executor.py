@@ -3,8 +3,6 @@
 Decompression, conversion and validation need CPU time, and Python runs one thread at a time.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import defaultdict, deque
 from collections.abc import AsyncIterator, Callable

@@ -5,8 +5,6 @@ the limit can be checked before the body is read, and no request is too large fo
 its average rate is within the limit again.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping
 

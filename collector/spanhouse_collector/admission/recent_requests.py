@@ -3,8 +3,6 @@
 Exporters send the same bytes again if they get no response in time ("OTLP/HTTP Connection" in the OTLP specification).
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import os

@@ -1,7 +1,5 @@
 """Limits on the number of concurrent requests and on the memory for their bodies."""
 
-from __future__ import annotations
-
 import time
 from types import TracebackType
 from typing import Self

@@ -1,7 +1,5 @@
 """Splitting of an OTLP request by the value of a resource attribute, without decoding its spans, points or records."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from functools import cache, lru_cache
 

@@ -1,7 +1,5 @@
 """Estimates of how long senders should wait before they repeat a refused request."""
 
-from __future__ import annotations
-
 import math
 import random
 import time

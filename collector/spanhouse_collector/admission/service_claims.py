@@ -1,7 +1,5 @@
 """Which namespace has the plain name of a service. Collectors share these claims through the store."""
 
-from __future__ import annotations
-
 import logging
 import threading
 import time

@@ -4,8 +4,6 @@ This happens before the write-ahead log, so that a repeated insert stores the sa
 the namespace. Protobuf's C parser extracts the resources of a request without decoding its spans.
 """
 
-from __future__ import annotations
-
 import logging
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Check that the spans of a minute were read completely. A replica may have a row of `arrivals` before its spans."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Collection, Mapping
 

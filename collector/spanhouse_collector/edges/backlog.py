@@ -2,8 +2,6 @@
 
 # ruff: noqa: S608 - only constants are inserted into statements
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Collection, Iterable, Mapping
 

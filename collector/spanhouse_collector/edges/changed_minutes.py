@@ -7,8 +7,6 @@ id comes first. It usually shows that there is nothing to find.
 
 # ruff: noqa: S608 - only constants are inserted into statements
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from string import Template
 from typing import Any

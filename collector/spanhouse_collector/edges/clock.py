@@ -4,8 +4,6 @@ Times are numbers, because the driver converts dates by the time zone of the mac
 arrivals in unix milliseconds. All are from the clock of the database.
 """
 
-from __future__ import annotations
-
 import secrets
 import time
 from typing import NamedTuple

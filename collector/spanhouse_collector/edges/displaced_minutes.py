@@ -1,7 +1,5 @@
 """Search for the minutes that new spans change because they, or the other spans of their calls, are displaced."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from string import Template

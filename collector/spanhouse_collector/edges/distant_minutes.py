@@ -3,8 +3,6 @@
 This only happens if one span of a call is long or displaced. One statement per step shows whether there are such spans.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Mapping
 

@@ -5,8 +5,6 @@ A watermark is the time from which stored spans are new, in unix milliseconds.
 
 # ruff: noqa: S608 - only constants are inserted into statements
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from string import Template
 from typing import Any

@@ -6,8 +6,6 @@ many spans each of its steps found, and counts them again for an hour.
 
 # ruff: noqa: S608 - only constants are inserted into statements
 
-from __future__ import annotations
-
 from collections import Counter
 
 from spanhouse_runtime.units import MINUTE_MS

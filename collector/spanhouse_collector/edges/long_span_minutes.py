@@ -1,7 +1,5 @@
 """Search for the minutes with the callers and the called spans of new long spans."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from string import Template
 from typing import Any

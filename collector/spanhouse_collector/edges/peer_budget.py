@@ -1,7 +1,5 @@
 """The budget of external peers for each client. Calls to its other peers are stored as calls to one node."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """What the rollup learns about peers, so that queries give them the same names in each time range."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 

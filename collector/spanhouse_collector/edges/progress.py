@@ -1,7 +1,5 @@
 """How far the rollup has come. It is stored, so that the next process continues where this one has stopped."""
 
-from __future__ import annotations
-
 from spanhouse_runtime.units import MINUTE_S
 from spanhouse_storage import QueryLimits, Store
 

@@ -1,7 +1,5 @@
 """Storing of the edges of some minutes, once the results of all their tasks are added up (docs/adr/0007)."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from anyio import to_thread

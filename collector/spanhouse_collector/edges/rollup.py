@@ -4,8 +4,6 @@ Progress is stored in the database. After a crash, each minute has either its ol
 continues where the last one stopped.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping, Sequence
 from contextlib import aclosing

@@ -4,8 +4,6 @@ Each collector says that it is present. The leader of the rollup assigns tasks t
 one result for each task. If none arrives, it does the task itself. So a lost or repeated task changes no count.
 """
 
-from __future__ import annotations
-
 import json
 import logging
 import secrets

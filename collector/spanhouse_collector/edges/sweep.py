@@ -2,8 +2,6 @@
 
 # ruff: noqa: S608 - only names of tables and columns, and quoted values are inserted into statements
 
-from __future__ import annotations
-
 from spanhouse_calls.rollup_tables import EdgeTier
 from spanhouse_storage.sql import literal
 

@@ -1,7 +1,5 @@
 """Reading and matching of the spans of a task, in the collector that does it."""
 
-from __future__ import annotations
-
 import time
 from collections import defaultdict
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """The result of a task, which can be added to those of other tasks and sent to another collector."""
 
-from __future__ import annotations
-
 import io
 import json
 from collections import Counter

@@ -1,7 +1,5 @@
 """The tasks into which the rollup divides the matching of due minutes (docs/adr/0007)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 

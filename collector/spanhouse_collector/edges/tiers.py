@@ -7,8 +7,6 @@ and days are out of date.
 
 # ruff: noqa: S608 - only names of tables and columns are inserted into statements
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from spanhouse_calls.rollup_tables import DAYS, HOURS, MINUTES, STORED_KEY, EdgeTier

@@ -1,7 +1,5 @@
 """The periods for which edges of the service map are computed: minutes, hours and days, each of one tenant."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 

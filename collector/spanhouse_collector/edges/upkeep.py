@@ -1,7 +1,5 @@
 """When edges are added up by hour and day, and when replaced versions are deleted."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from spanhouse_calls.rollup_tables import DAYS, HOURS, MINUTES

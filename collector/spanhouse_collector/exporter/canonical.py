@@ -4,8 +4,6 @@ ClickHouse's parser is stricter than protobuf. It refuses known fields with anot
 unknown, and numbers with more bits than their field, which protobuf truncates. Converted requests have neither.
 """
 
-from __future__ import annotations
-
 from google.protobuf.message import DecodeError
 from spanhouse_storage.frame import Frame, encode_frame
 

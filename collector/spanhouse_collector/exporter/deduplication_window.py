@@ -6,8 +6,6 @@ segments. If a failed insert may have stored a part of a segment, and more segme
 collector must check what is stored before it retries.
 """
 
-from __future__ import annotations
-
 import logging
 import os
 import time

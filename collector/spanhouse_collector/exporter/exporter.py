@@ -1,7 +1,5 @@
 """The exporter, which moves data from the write-ahead log to ClickHouse."""
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import logging

@@ -4,8 +4,6 @@ An earlier process may have inserted some blocks of such a segment. The views wo
 their inserts have other deduplication tokens. The items are the first block, so they show whether this happened.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from tempfile import NamedTemporaryFile

@@ -1,7 +1,5 @@
 """Separation of requests that ClickHouse cannot store from the others, so that they do not block the export."""
 
-from __future__ import annotations
-
 import logging
 from collections import Counter
 from collections.abc import Sequence

@@ -6,8 +6,6 @@ The column `arrived` identifies the segment of a row. The views store spans with
 A single stored span proves nothing, because its sender may have sent it again in another batch.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Sequence
 

@@ -1,7 +1,5 @@
 """Retries of quarantined data. Files that an operator selected go back into the write-ahead log."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Sequence

@@ -3,8 +3,6 @@
 spanhouse-native, or the SQL views in storage's 0003_metrics.sql, drop points of new series beyond the limit.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from contextlib import suppress

@@ -4,8 +4,6 @@ Each shard takes one segment at a time, and repeats it until it is stored. So on
 make ClickHouse forget its token. Meanwhile, other segments are only inserted into the other shards.
 """
 
-from __future__ import annotations
-
 import logging
 import threading
 import time

@@ -1,7 +1,5 @@
 """The collector's own Prometheus metrics. docs/reference/own-metrics.md is generated from them."""
 
-from __future__ import annotations
-
 from functools import cache
 from itertools import product
 

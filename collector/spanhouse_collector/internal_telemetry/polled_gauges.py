@@ -1,7 +1,5 @@
 """Gauges that need a query or a disk access. They are updated in the background, so that scrapes do not wait."""
 
-from __future__ import annotations
-
 import logging
 import math
 import time

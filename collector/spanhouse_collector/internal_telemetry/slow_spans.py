@@ -4,8 +4,6 @@ Storing these spans is work too. If every insert created a span, an idle collect
 failures create one span in total, because nothing is exported while ClickHouse is down.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager

@@ -2,8 +2,6 @@
 
 # ruff: noqa: S608 - only constants of this package are interpolated; values are bound
 
-from __future__ import annotations
-
 from spanhouse_collector.metric_rollup.fragments import IS_RESET, SERIES_SLICE, TIME_RANGE, VERSION, timestamp
 
 _COUNTERS = f"SELECT series FROM metric_series WHERE {SERIES_SLICE} AND monotonic AND temporality = 'cumulative'"

@@ -4,8 +4,6 @@ All statements have these parameters: tenant; since and until, the time range in
 new rows in unix milliseconds; slices and slice, the number of parts in which series are processed and the current part.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from spanhouse_storage.counter_resets import CounterPoint, is_reset_sql

@@ -4,8 +4,6 @@ Their versions would win over all later ones, and they would seem to include the
 The present clock may be the wrong one instead. So only periods that have begun and can be computed again are removed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 
 from spanhouse_runtime.clock_steps import warn_of_setback

@@ -7,8 +7,6 @@ last point of each time window are kept, and those around restarts. Points of a 
 
 # ruff: noqa: S608 - only constants of this package are interpolated; values are bound
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from spanhouse_collector.metric_rollup.fragments import SERIES_SLICE, TIME_RANGE, VERSION, Tier, timestamp

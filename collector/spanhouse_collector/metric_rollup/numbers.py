@@ -2,8 +2,6 @@
 
 # ruff: noqa: S608 - only constants of this package are interpolated; values are bound
 
-from __future__ import annotations
-
 from spanhouse_collector.metric_rollup.fragments import (
     IS_NATIVE_RESET,
     IS_RESET,

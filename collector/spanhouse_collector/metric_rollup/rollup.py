@@ -4,8 +4,6 @@ Each run finds in the database what has to be done, and repeating a run gives th
 process dies in the middle, or if two collectors do the same work.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Mapping
 from typing import Any, ClassVar
 

@@ -1,7 +1,5 @@
 """Application of privacy rules to the alerts that other programs send."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 

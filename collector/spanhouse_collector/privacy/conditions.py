@@ -1,7 +1,5 @@
 """Conditions of the rules that drop spans, log records and metric points."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The countries and regions of addresses, from a file in the MaxMind DB format."""
 
-from __future__ import annotations
-
 import logging
 import re
 import shutil

@@ -1,7 +1,5 @@
 """Application of privacy rules to OTLP messages. native/src/privacy/ does the same to their bytes."""
 
-from __future__ import annotations
-
 from operator import itemgetter
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Parser for privacy rules in YAML. Unlike `spanhouse-run`, which must go on, it refuses an invalid rule."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """The privacy rules of each tenant: those of `privacy_file`, of the preset, and those that admins have saved."""
 
-from __future__ import annotations
-
 import logging
 import re
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Masking of removed values in the message of their log record, into which loggers such as Serilog render them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

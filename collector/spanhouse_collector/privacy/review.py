@@ -1,7 +1,5 @@
 """Warnings about valid privacy rules that probably have no effect."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from fnmatch import fnmatchcase

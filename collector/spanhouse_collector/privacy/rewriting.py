@@ -1,7 +1,5 @@
 """Application of privacy rules to serialized requests, with spanhouse-native if it is installed."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 

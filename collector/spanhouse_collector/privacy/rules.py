@@ -15,8 +15,6 @@ For example, with the rules `hash: user.id`, `truncate: db.*` and `scrub: '*'`, 
 `db.query.text` is scrubbed and then truncated, and `note` is only scrubbed.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """The privacy rules that admins have saved in the table `documents`, and how a collector follows them."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import logging

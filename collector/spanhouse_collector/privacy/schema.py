@@ -1,7 +1,5 @@
 """The places in OTLP's messages that can hold text. They are read from protobuf's descriptors, so none is missed."""
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Any, NamedTuple
 

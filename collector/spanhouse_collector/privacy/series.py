@@ -1,7 +1,5 @@
 """Merging of a metric's points whose attributes have become equal, of which the store would count only one."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """The step of the receiver that applies each tenant's privacy rules to valid requests."""
 
-from __future__ import annotations
-
 import hmac
 import re
 from dataclasses import replace

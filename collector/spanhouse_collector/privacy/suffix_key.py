@@ -1,7 +1,5 @@
 """The secret key of the suffixes that keep series and services apart after rules have changed their names."""
 
-from __future__ import annotations
-
 import secrets
 import threading
 from pathlib import Path

@@ -4,8 +4,6 @@ Ingest turns members of lines into attributes (native/src/logs/). This module fi
 within quotes, on later lines and in JSON that is cut off.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter

@@ -3,8 +3,6 @@
 All changes are single renames or removals, so they are safe while the collector runs.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress

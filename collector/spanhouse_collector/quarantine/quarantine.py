@@ -1,7 +1,5 @@
 """The quarantine directory of one signal, to which the collector moves data that ClickHouse cannot store."""
 
-from __future__ import annotations
-
 import json
 import os
 import time

@@ -5,8 +5,6 @@ points only if some are invalid, to report them and to remove them from the requ
 point it gets.
 """
 
-from __future__ import annotations
-
 import math
 from collections import Counter, defaultdict
 from collections.abc import Callable, MutableSequence, Sequence

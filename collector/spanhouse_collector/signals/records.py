@@ -3,8 +3,6 @@
 Only its age can make a record invalid. Old records are removed, because ClickHouse stores all that it gets.
 """
 
-from __future__ import annotations
-
 from opentelemetry.proto.collector.logs.v1.logs_service_pb2 import ExportLogsServiceRequest, ExportLogsServiceResponse
 from opentelemetry.proto.logs.v1.logs_pb2 import LogRecord
 from spanhouse_storage import engine, native

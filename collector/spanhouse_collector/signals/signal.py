@@ -1,7 +1,5 @@
 """Description of an OTLP signal (traces, metrics or logs), and the result of validating its requests."""
 
-from __future__ import annotations
-
 import reprlib
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace

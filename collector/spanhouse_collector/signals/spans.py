@@ -4,8 +4,6 @@ Without spanhouse-native, span ids and times are extracted in C and compared wit
 spans only if some are invalid, to count them.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -4,8 +4,6 @@ Except for JSON lines, the file exporter writes the length before each request, 
 compresses either each request or the whole file.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from spanhouse_collector.errors import MalformedRequest, PayloadTooLarge

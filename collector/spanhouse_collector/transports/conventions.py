@@ -1,7 +1,5 @@
 """Attributes of OpenTelemetry for the messaging and database tags of Zipkin's and OpenTracing's instrumentations."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from spanhouse_storage.span_columns import STATEMENT_TAGS

@@ -1,7 +1,5 @@
 """Decompression of request bodies, with a limit on the decompressed size."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from compression import zstd
 from typing import Protocol

@@ -1,7 +1,5 @@
 """Reading of a trace file that is only viewed. It has no media type, and its spans may have any age."""
 
-from __future__ import annotations
-
 import time
 
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest

@@ -3,8 +3,6 @@
 A frame has a row for each span. Its columns resemble Jaeger's fields, but times are in milliseconds.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The collector's gRPC server, with the OTLP services, the standard health service, and reflection."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import grpc

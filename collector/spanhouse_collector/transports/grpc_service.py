@@ -1,7 +1,5 @@
 """The OTLP/gRPC service for one signal. Messages are parsed by the receiver, as for other transports."""
 
-from __future__ import annotations
-
 import asyncio
 from urllib.parse import unquote
 

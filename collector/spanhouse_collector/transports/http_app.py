@@ -1,7 +1,5 @@
 """The web application that receives telemetry: OTLP/HTTP, the APIs of other tools, and Jaeger's remote sampling."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Mapping
 from http import HTTPStatus
 from typing import TYPE_CHECKING

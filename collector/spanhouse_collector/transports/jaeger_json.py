@@ -3,8 +3,6 @@
 This is the reverse of the specification's "OpenTelemetry to Jaeger Transformation".
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Any
 

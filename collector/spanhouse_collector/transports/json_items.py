@@ -1,7 +1,5 @@
 """Counts the items of a JSON body without parsing it, so that a body with too many is refused quickly."""
 
-from __future__ import annotations
-
 import json
 
 import numpy as np

@@ -4,8 +4,6 @@ Field names may be in camel or in snake case, and unknown fields are ignored, as
 invalid value is left out and counted, and everything else is encoded.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Sequence
 from decimal import Decimal

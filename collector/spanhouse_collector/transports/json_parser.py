@@ -5,8 +5,6 @@ like the OpenTelemetry Collector's file exporter. The parser of the standard lib
 a function for each object, so that a large body neither fills the memory with objects nor blocks other threads.
 """
 
-from __future__ import annotations
-
 import json
 import json.scanner
 import re

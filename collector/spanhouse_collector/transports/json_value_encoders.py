@@ -5,8 +5,6 @@ Ids may be hexadecimal as in OTLP, or base64 as in protobuf's JSON mapping. For 
 `INVALID_VALUE_ERRORS`.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import struct

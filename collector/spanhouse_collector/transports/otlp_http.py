@@ -1,7 +1,5 @@
 """The OTLP/HTTP endpoint for one signal."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 from http import HTTPStatus

@@ -4,8 +4,6 @@ OTLP/JSON is protobuf's JSON mapping, except that ids are hexadecimal and enums 
 the OTLP specification).
 """
 
-from __future__ import annotations
-
 import base64
 import re
 from typing import Any

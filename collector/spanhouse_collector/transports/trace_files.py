@@ -1,7 +1,5 @@
 """Recognition and conversion of the JSON files that other tools save for traces, if they do not contain OTLP."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from spanhouse_collector.errors import MalformedRequest

@@ -1,7 +1,5 @@
 """Creation and removal of Unix domain sockets that servers listen on."""
 
-from __future__ import annotations
-
 import socket
 import stat
 from collections.abc import Callable

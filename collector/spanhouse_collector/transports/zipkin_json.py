@@ -5,8 +5,6 @@ INTERNAL span with the same id that is its own parent, or the child of a span in
 request nor a call. The query service merges it into its span.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple

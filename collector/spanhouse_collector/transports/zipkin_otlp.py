@@ -4,8 +4,6 @@ This is the reverse of the specification's "OpenTelemetry to Zipkin Transformati
 `network.*` attributes, annotations become events, and messaging and database tags get OpenTelemetry's names too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from opentelemetry.proto.common.v1.common_pb2 import AnyValue, InstrumentationScope, KeyValue

@@ -4,8 +4,6 @@ One span may be sent as several records with its id. Client and server may also 
 meaning only together with the other records of its id, which may be in other requests.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Data model of a span in Zipkin's JSON format, version 2. Invalid fields are left out and counted."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from typing import Annotated, Any, Literal

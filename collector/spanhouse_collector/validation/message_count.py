@@ -6,8 +6,6 @@ To count messages without creating them, the body is parsed with a schema withou
 merges all messages of a field into one, so the result is smaller by the tag and length of each merged message.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Any
 

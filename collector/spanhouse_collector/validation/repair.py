@@ -4,8 +4,6 @@ These are strings that are not UTF-8 and attribute values that are nested too de
 lenient schema, in which strings and nested values are bytes, and serialized again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import cache
 from typing import Any

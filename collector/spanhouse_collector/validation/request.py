@@ -4,8 +4,6 @@ spanhouse-native reads the whole body, a large one in parts. Where it is missing
 decides. Requests that this parser refuses are repaired, if possible.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Modified copies of OTLP's protobuf message types, with which protobuf's fast C parser reads a request differently."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

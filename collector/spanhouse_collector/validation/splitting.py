@@ -4,8 +4,6 @@ This limits the memory of a request and the time for which its parser blocks oth
 also keep a size that ClickHouse inserts efficiently.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from spanhouse_runtime.varint import decode_varint, encode_varint

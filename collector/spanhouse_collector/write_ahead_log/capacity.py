@@ -1,7 +1,5 @@
 """Limits on data that the collector has accepted but not exported to ClickHouse yet, in memory and on disk."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """What the requests in the WAL contain, so that a query waits only for those that can change its answer."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Collection, Iterable, Iterator
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """The write-ahead log of one signal, which keeps accepted requests on disk until they are in ClickHouse."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Callable, Sequence

@@ -1,7 +1,5 @@
 """The queue of complete WAL files ("segments") that wait to be exported to ClickHouse."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from enum import IntEnum

@@ -1,7 +1,5 @@
 """Recovery of WAL files that an earlier process left. The last file may be incomplete after a crash."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ The original is removed last. While it exists, its replacements do not count (`o
 either the original or the replacements. Repeating the replacement gives the same names.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Search for ids in the files of the write-ahead log. Protobuf stores them unchanged, so no request is parsed."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Files of the write-ahead log ("segments"): the open one that requests are appended to, and complete ones."""
 
-from __future__ import annotations
-
 import errno
 import os
 import re

@@ -1,7 +1,5 @@
 """The thread that writes accepted requests to disk, all waiting ones together, so that they share an fsync."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import math

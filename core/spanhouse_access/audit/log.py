@@ -1,7 +1,5 @@
 """Writing of the audit log. Each process has a chain of its own, so processes need no lock."""
 
-from __future__ import annotations
-
 import json
 import logging
 import secrets

@@ -1,7 +1,5 @@
 """The records of the audit log, and the queries that read them."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from dataclasses import astuple, dataclass, fields, replace

@@ -1,7 +1,5 @@
 """Verification that no record of the audit log was edited, deleted or moved."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import AsyncIterator, Collection, Iterator
 from dataclasses import dataclass, field

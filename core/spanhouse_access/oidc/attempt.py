@@ -1,7 +1,5 @@
 """What a browser keeps in a cookie while its user is at the provider, so that any query service can continue."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 import secrets

@@ -1,7 +1,5 @@
 """What a provider says about a user."""
 
-from __future__ import annotations
-
 from base64 import urlsafe_b64decode
 from collections.abc import Mapping
 from typing import Any, TypeAlias

@@ -1,7 +1,5 @@
 """The endpoints of a provider (OpenID Connect Discovery 1.0)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import anyio

@@ -1,7 +1,5 @@
 """The two steps of a sign-in: to the provider, and back with a code."""
 
-from __future__ import annotations
-
 import logging
 import re
 from base64 import b64encode

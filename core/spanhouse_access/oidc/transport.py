@@ -1,7 +1,5 @@
 """HTTP requests to the provider. Redirects are not followed, so secrets go only to the addresses that it names."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping
 from dataclasses import dataclass

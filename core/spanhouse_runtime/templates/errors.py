@@ -3,8 +3,6 @@
 Tenants can send templates through the API, and these run in the process that evaluates the rules of all tenants.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar

@@ -1,7 +1,5 @@
 """Expands a parsed template with data."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import chain
 

@@ -11,8 +11,6 @@ Strings are joined and cut with the functions of `markup`, which remember the ch
 wrote, so that only data is escaped later. `spend` counts work against the template's limit, before a text is built.
 """
 
-from __future__ import annotations
-
 import math
 import re
 import sys

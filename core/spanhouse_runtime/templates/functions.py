@@ -1,7 +1,5 @@
 """The functions that all templates have: those of Go, and those that Prometheus and Alertmanager share."""
 
-from __future__ import annotations
-
 import operator
 import re
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """The functions of Prometheus that make numbers readable. They also accept numbers in strings."""
 
-from __future__ import annotations
-
 import math
 
 from spanhouse_runtime.templates.errors import MismatchError

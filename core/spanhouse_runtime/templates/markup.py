@@ -4,8 +4,6 @@ In `printf "<%s|runbook>" .Annotations.url`, the brackets are markup and the add
 A function that returns an ordinary string makes all of it data, which is the safe side.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Iterator
 from typing import Self

@@ -1,7 +1,5 @@
 """The text that an expansion writes, with a size limit and the escaping of values."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable

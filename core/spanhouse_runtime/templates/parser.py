@@ -1,7 +1,5 @@
 """Parser for the language of Go's package text/template."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable
 from typing import NoReturn
 

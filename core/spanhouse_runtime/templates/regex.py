@@ -1,7 +1,5 @@
 """The functions `match` and `reReplaceAll`, which behave as in Go."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from itertools import accumulate

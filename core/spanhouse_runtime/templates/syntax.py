@@ -1,7 +1,5 @@
 """The syntax tree of a template."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import TypeAlias

@@ -8,8 +8,6 @@ A layout shows how Monday, 2 January 2006, 15:04:05 MST at the offset -0700 is w
    the weekday is read but ignored.
 """
 
-from __future__ import annotations
-
 import re
 from datetime import UTC, timedelta, timezone, tzinfo
 

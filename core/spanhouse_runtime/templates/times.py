@@ -9,8 +9,6 @@ with zeros, and `_` with spaces. Text that is no such element is copied.
 Values are integers of nanoseconds, because `datetime` has only microseconds. It serves for the calendar and time zones.
 """
 
-from __future__ import annotations
-
 import re
 import struct
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ Templates reach only the entries of maps, the fields of a Struct and the functio
 is ever looked up as a Python attribute.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Mapping, Sequence
 from functools import cache

@@ -1,7 +1,5 @@
 """The file of a backup: a ZIP archive whose last member is a manifest. ClickHouse has compressed the data already."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

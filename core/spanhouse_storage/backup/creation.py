@@ -1,7 +1,5 @@
 """Creation of a backup while the store is in use."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 import time

@@ -1,7 +1,5 @@
 """Restoration of a data directory from a full backup. The schema stays that of the backup, so its version can start."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

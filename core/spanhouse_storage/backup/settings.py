@@ -2,8 +2,6 @@
 
 # ruff: noqa: S608 - only constants are inserted into statements
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

@@ -4,8 +4,6 @@
 logs, a snapshot is what a crash would leave: the next start stores each WAL segment once, even a partly stored one.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Iterable

@@ -4,8 +4,6 @@ ClickHouse reads the server's own replica unless it lacks an insert that is a se
 all replicas lag, it takes the best. An insert waits longer than that second, so the next query finds its rows.
 """
 
-from __future__ import annotations
-
 import re
 
 from spanhouse_storage.cluster.layout import Layout

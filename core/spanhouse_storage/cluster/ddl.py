@@ -1,7 +1,5 @@
 """Translation of the statements in migrations, which are written for a single server, for a cluster."""
 
-from __future__ import annotations
-
 import re
 
 from spanhouse_storage.cluster.layout import Layout

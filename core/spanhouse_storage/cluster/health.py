@@ -1,7 +1,5 @@
 """The state of the servers of a cluster."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress

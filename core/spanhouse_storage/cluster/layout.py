@@ -1,7 +1,5 @@
 """The databases that contain the tables: one on a single server, and two on a cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 

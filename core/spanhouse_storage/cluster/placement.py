@@ -1,7 +1,5 @@
 """Which servers of a cluster store each table."""
 
-from __future__ import annotations
-
 import re
 
 from spanhouse_storage.errors import SchemaError

@@ -1,7 +1,5 @@
 """Waiting until the replicas of a table have what was written to it, so that the next query may ask any of them."""
 
-from __future__ import annotations
-
 import time
 
 import anyio

@@ -1,7 +1,5 @@
 """The shards that receive new data. The table `shards` has a row for each time at which their number grew."""
 
-from __future__ import annotations
-
 import logging
 import threading
 import time

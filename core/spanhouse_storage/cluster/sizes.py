@@ -1,7 +1,5 @@
 """SQL for the sizes of a store. On a cluster, they are those of the largest replica of each shard, added up."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from spanhouse_storage.cluster.layout import RESPONDING_SERVERS, Layout

@@ -4,8 +4,6 @@ Such a server accepts connections, so its silence looks like a slow query. But a
 a server that responds. Lookups pause while the cluster is only busy, because they would make it slower still.
 """
 
-from __future__ import annotations
-
 import logging
 import threading
 import time

@@ -1,7 +1,5 @@
 """Sending new data to more shards. Stored data stays where it is, because no query relies on its place."""
 
-from __future__ import annotations
-
 from spanhouse_storage.cluster import shards
 from spanhouse_storage.cluster.ddl import distributed_table
 from spanhouse_storage.cluster.placement import sharding_key

@@ -1,7 +1,5 @@
 """What Keeper knows about a cluster. A server can read this before it joins."""
 
-from __future__ import annotations
-
 from spanhouse_storage.cluster_admin.node import Node
 from spanhouse_storage.errors import StoreError
 from spanhouse_storage.sql import literal

@@ -1,7 +1,5 @@
 """A connection to one ClickHouse server that is, or will be, part of a cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import replace

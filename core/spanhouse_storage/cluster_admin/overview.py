@@ -1,7 +1,5 @@
 """The servers of a cluster, their state, and how much they store."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from spanhouse_storage.cluster.layout import RESPONDING_SERVERS

@@ -1,7 +1,5 @@
 """Comparison of the files of parts with their checksums. All functions update the register, and raise StoreError."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import logging

@@ -1,7 +1,5 @@
 """Inspection of the embedded engine's directory at its start. The engine sets damaged parts aside without a message."""
 
-from __future__ import annotations
-
 import shutil
 from collections import Counter
 from collections.abc import Callable, Collection, Iterator

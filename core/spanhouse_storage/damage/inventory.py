@@ -4,8 +4,6 @@ The inventory is taken at the stop, and is only valid until the next start, beca
 deletes users and tokens before they expire, so their parts have a second list, which stays valid after a crash.
 """
 
-from __future__ import annotations
-
 import logging
 import time
 from collections.abc import Iterable

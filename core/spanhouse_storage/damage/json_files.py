@@ -1,7 +1,5 @@
 """Small files of JSON in the directory of the embedded engine. The store must also open without them."""
 
-from __future__ import annotations
-
 import logging
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 Without `metadata/default`, the engine creates an empty database beside the existing one.
 """
 
-from __future__ import annotations
-
 import logging
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """What is known about a part of a table, and about its damage."""
 
-from __future__ import annotations
-
 import calendar
 import re
 from collections.abc import Collection

@@ -1,7 +1,5 @@
 """The list of the damaged parts of a store."""
 
-from __future__ import annotations
-
 import logging
 import threading
 from collections.abc import Collection, Iterable

@@ -1,7 +1,5 @@
 """Setting damaged parts aside, and discarding them. All functions update the register, and raise StoreError."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Collection
 from dataclasses import replace

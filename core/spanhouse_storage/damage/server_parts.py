@@ -1,7 +1,5 @@
 """The damaged parts that a ClickHouse server has set aside. It can do so at any time, such as at its own start."""
 
-from __future__ import annotations
-
 import logging
 import time
 from collections.abc import Mapping

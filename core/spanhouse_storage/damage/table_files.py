@@ -3,8 +3,6 @@
 Only the files of a stopped engine may be repaired. All functions raise OSError.
 """
 
-from __future__ import annotations
-
 import logging
 import os
 import re

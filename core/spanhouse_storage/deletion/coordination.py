@@ -1,7 +1,5 @@
 """How the processes of a store learn of deletions, and take turns with them."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import AsyncIterator, Callable

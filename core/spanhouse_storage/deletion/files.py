@@ -1,7 +1,5 @@
 """Removal of deleted rows from the disk."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Collection

@@ -5,8 +5,6 @@ So a query finds the rows, and the mutation names only their hashes and their pa
 subquery, which replicated tables refuse.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Any

@@ -4,8 +4,6 @@ What these refer to is recorded before they are deleted. Each correction then co
 so it can be repeated after an interruption.
 """
 
-from __future__ import annotations
-
 import uuid
 
 from spanhouse_storage.deletion.mutations import OF_TENANT, Mutations

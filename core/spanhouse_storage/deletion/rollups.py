@@ -1,7 +1,5 @@
 """Deletion of metrics and rollups. A row goes only if all data that it counts is selected."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from spanhouse_storage.client_addresses import FLOOD_METRIC

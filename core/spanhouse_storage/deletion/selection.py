@@ -1,7 +1,5 @@
 """What a deletion removes from the data of a tenant."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any

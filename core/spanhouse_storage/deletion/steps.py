@@ -1,7 +1,5 @@
 """The steps of a deletion, in an order in which a repetition completes an interrupted one."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Callable, Collection
 from contextlib import AbstractAsyncContextManager

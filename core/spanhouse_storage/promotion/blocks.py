@@ -6,8 +6,6 @@ from one block to another.
 
 # ruff: noqa: S608 - only names and literals from ClickHouse are inserted into statements
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

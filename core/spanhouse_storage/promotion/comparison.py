@@ -6,8 +6,6 @@ of the embedded engine must have equal rows in the target. Other tables must hav
 
 # ruff: noqa: S608 - only names and constants are inserted into statements
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from collections.abc import Sequence

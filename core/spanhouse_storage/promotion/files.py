@@ -3,8 +3,6 @@
 The command writes `target.json`, and that process the others. Only their owner can read them.
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import asdict, dataclass, field
 from pathlib import Path

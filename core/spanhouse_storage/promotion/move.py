@@ -3,8 +3,6 @@
 Each result is on disk before the next action relies on it, so the process may be killed at any moment.
 """
 
-from __future__ import annotations
-
 import logging
 import time
 from collections.abc import Callable

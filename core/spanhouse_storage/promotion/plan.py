@@ -2,8 +2,6 @@
 
 # ruff: noqa: S608 - only constants and numbers are inserted into statements
 
-from __future__ import annotations
-
 import secrets
 from collections import Counter
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """What the target needs before it can replace the embedded engine."""
 
-from __future__ import annotations
-
 import secrets
 
 from spanhouse_storage.cluster.shards import Shard

@@ -1,7 +1,5 @@
 """What ClickHouse says about its tables, and SQL for ranges of their sorting keys."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass

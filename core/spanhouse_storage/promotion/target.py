@@ -2,8 +2,6 @@
 
 # ruff: noqa: S608 - only names are inserted into statements
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import closing
 from itertools import product

@@ -1,7 +1,5 @@
 """The table `size_cutoffs`, which tells all processes before which time spans and logs are deleted."""
 
-from __future__ import annotations
-
 import time
 
 from spanhouse_runtime.clock_steps import warn_of_setback

@@ -1,7 +1,5 @@
 """With cold storage, the size limit moves spans and logs there before their time, instead of deleting them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from spanhouse_storage.cold_storage import COLD_TABLES

@@ -2,8 +2,6 @@
 
 # ruff: noqa: S608 - only names of tables, their expressions, numbers and quoted values are inserted into statements
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Settings of tables that keep merges and deletions from using much more disk space than the limit."""
 
-from __future__ import annotations
-
 from spanhouse_storage.damage.table_files import read_definitions
 from spanhouse_storage.size_limit.oldest_rows import LIMITED_TABLES
 from spanhouse_storage.store import Store

@@ -8,8 +8,6 @@ Spans stay on their shard, because other tables count them there.
 
 # ruff: noqa: S608 - only constants, numbers and quoted names are inserted into statements
 
-from __future__ import annotations
-
 import logging
 import uuid
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """The table of spans on a ClickHouse server or cluster, and its copy with the other key. Functions raise StoreError."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

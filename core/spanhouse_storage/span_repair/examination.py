@@ -1,7 +1,5 @@
 """What any process can find out about the repair by reading. Functions raise StoreError."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from spanhouse_storage.errors import StoreError, is_denied

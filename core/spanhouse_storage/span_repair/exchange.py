@@ -8,8 +8,6 @@
 The keys of the two tables tell which step is next, so any collector can continue after a kill.
 """
 
-from __future__ import annotations
-
 import asyncio
 
 from spanhouse_storage.cluster.layout import Layout

@@ -2,8 +2,6 @@
 
 # ruff: noqa: S608 - only constants, and quoted names are inserted into statements
 
-from __future__ import annotations
-
 from spanhouse_storage.errors import StoreError, code_of
 from spanhouse_storage.pool import QueryPool
 from spanhouse_storage.rows import select_row, select_rows

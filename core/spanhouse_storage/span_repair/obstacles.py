@@ -2,8 +2,6 @@
 
 # ruff: noqa: S608 - only constants, and quoted names are inserted into statements
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from dataclasses import dataclass, field
 

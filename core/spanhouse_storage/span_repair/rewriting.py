@@ -3,8 +3,6 @@
 A mutation replaces each part in one step, continues after a kill, and leaves the other parts and all inserts alone.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 

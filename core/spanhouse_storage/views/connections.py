@@ -1,7 +1,5 @@
 """Whether materialized views are connected: ClickHouse only passes inserts to the dependencies of a table."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection
 

@@ -1,7 +1,5 @@
 """What the statements of migrations do with materialized views."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Sequence
 

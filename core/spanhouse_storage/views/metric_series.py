@@ -6,8 +6,6 @@ the series is sent again. What remains is the time of its first point, and its r
 
 # ruff: noqa: S608 - only constants are inserted into statements
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

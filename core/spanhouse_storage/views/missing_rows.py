@@ -5,8 +5,6 @@ Only the difference to the target table is inserted, so a repetition adds nothin
 
 # ruff: noqa: S608 - only names, numbers and queries of the database are inserted into statements
 
-from __future__ import annotations
-
 import hashlib
 import re
 import time

@@ -5,8 +5,6 @@ single server, until the next restart of ClickHouse. So each such database is co
 comment of the table `schema_migrations` records what remains to be done, also after an interruption.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Collection
 

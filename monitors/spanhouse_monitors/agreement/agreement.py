@@ -1,7 +1,5 @@
 """The agreed states of all checks, from the results in the store."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager

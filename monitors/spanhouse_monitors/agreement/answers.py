@@ -1,7 +1,5 @@
 """Response models for checks. Instants are strings of nanoseconds since 1970, durations are nanoseconds."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from pydantic import Field

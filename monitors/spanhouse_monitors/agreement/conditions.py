@@ -11,8 +11,6 @@ Each call returns all conditions that hold. A state has only the outcomes of run
 need a query, so the two classes remember them from call to call. Times are in milliseconds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import UTC, datetime
 from itertools import islice

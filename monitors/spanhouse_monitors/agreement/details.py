@@ -1,7 +1,5 @@
 """Reading of the duration, error and trace of single runs."""
 
-from __future__ import annotations
-
 from base64 import b64decode
 from collections.abc import Collection
 from typing import Any

@@ -1,7 +1,5 @@
 """Reading of the past of checks, from the rollup tiers of metrics where they exist."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Endpoints for the states and the history of checks."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Planned maintenance, which does not count against uptime."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from spanhouse_alerting.matchers import matches

@@ -1,7 +1,5 @@
 """The recorded minutes of checks. The point of a minute has the time of its end."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable, Iterator
 from typing import get_args
 

@@ -1,7 +1,5 @@
 """Reading of the latest results of checks."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable
 from functools import lru_cache

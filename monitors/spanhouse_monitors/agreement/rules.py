@@ -1,7 +1,5 @@
 """The rules of agreement, as pure functions from results to timelines (docs/reference/checks.md)."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import chain

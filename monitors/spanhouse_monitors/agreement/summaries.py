@@ -1,7 +1,5 @@
 """Descriptions of checks in their current state, for responses."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import get_args
 

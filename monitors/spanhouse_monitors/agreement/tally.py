@@ -1,7 +1,5 @@
 """The results of a tenant's checks in a time window, and the timelines that follow from them."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
 from itertools import groupby

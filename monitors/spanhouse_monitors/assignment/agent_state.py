@@ -1,7 +1,5 @@
 """What an agent has last reported about itself and its checks. It is read for one agent at a time."""
 
-from __future__ import annotations
-
 from base64 import b64decode
 from collections import defaultdict
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The endpoint `GET /checks`, from which agents get their checks."""
 
-from __future__ import annotations
-
 import logging
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence

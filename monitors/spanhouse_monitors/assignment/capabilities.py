@@ -1,7 +1,5 @@
 """Whether agents can run a check, according to the capabilities that they report."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable
 

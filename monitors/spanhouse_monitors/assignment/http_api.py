@@ -1,7 +1,5 @@
 """The endpoint that compares the checks that an agent should run with those that it reports."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Literal, TypeAlias, get_args
 

@@ -4,8 +4,6 @@ Only the lowest winning score of each item is kept. One comparison of two vector
 also of one that was not among the candidates.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple, TypeAlias
 

@@ -1,7 +1,5 @@
 """Which agents run which checks, and which watch which other agents. Constructors are slow, lookups are fast."""
 
-from __future__ import annotations
-
 import logging
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """The keys of a definition as agents get them."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from spanhouse_monitors.checks.definition import Definition

@@ -1,7 +1,5 @@
 """All checks of all tenants: those of the checks file and those that were stored through the API."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import replace

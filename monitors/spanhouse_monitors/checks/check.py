@@ -1,7 +1,5 @@
 """A check with all its defaults, as the other parts of the server and the agents use it."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Any, Literal, TypeAlias
 

@@ -1,7 +1,5 @@
 """The file of the option `checks_file`."""
 
-from __future__ import annotations
-
 from functools import cached_property
 from typing import Annotated, Any, Self
 

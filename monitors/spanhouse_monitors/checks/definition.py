@@ -1,7 +1,5 @@
 """A check as users write it, in the checks file or in a request to the API."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import partial

@@ -1,7 +1,5 @@
 """Endpoints that show the definitions of checks, and change those that are not in the checks file."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Any

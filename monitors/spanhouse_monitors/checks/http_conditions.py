@@ -1,7 +1,5 @@
 """Conditions for headers, and the sources of the values that steps pass on."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

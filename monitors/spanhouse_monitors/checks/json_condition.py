@@ -1,7 +1,5 @@
 """Conditions for a value in JSON, such as `queues[0].length < 100`."""
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any

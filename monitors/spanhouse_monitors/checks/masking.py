@@ -1,7 +1,5 @@
 """Secrets in definitions, which responses replace with a mask."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """The DNS records that a check can expect."""
 
-from __future__ import annotations
-
 import re
 from ipaddress import IPv4Address, IPv6Address
 from typing import Literal, TypeAlias

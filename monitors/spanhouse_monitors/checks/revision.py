@@ -1,7 +1,5 @@
 """Which results belong to the present definition of a check."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 
 

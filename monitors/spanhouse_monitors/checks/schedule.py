@@ -1,7 +1,5 @@
 """When the job of a heartbeat is due. Times are unix milliseconds."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import suppress

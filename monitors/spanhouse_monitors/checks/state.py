@@ -1,7 +1,5 @@
 """Results of checks, and the states that follow from them. Times are unix milliseconds."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Literal, NamedTuple, TypeAlias

@@ -1,7 +1,5 @@
 """The steps of an HTTP check, and the keys that they share with checks."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Annotated, Any, Self
 

@@ -1,7 +1,5 @@
 """The checks of the API, in the table `check_definitions` and in memory."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any

@@ -3,8 +3,6 @@
 Messages do not quote the target, because it may contain a password.
 """
 
-from __future__ import annotations
-
 import ipaddress
 import re
 from urllib.parse import urlsplit

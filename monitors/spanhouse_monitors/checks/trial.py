@@ -1,7 +1,5 @@
 """Endpoint that runs a check once before it is saved, with the program and the options of the local agent."""
 
-from __future__ import annotations
-
 import json
 import sys
 from importlib.util import find_spec

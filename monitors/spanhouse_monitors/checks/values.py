@@ -1,7 +1,5 @@
 """Types of the values in a definition. Files have only strings, while JSON also has numbers and booleans."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from pathlib import PurePosixPath, PureWindowsPath

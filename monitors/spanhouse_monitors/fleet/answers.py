@@ -1,7 +1,5 @@
 """Response models of the endpoint for regions and zones."""
 
-from __future__ import annotations
-
 from typing import Literal, TypeAlias
 
 from pydantic import Field

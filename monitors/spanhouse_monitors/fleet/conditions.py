@@ -1,7 +1,5 @@
 """Downstream tiers that have stopped sending. They may be down, and then cannot alert about anything themselves."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable
 

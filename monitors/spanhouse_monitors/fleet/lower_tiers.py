@@ -1,7 +1,5 @@
 """The last snapshot of each sender in the downstream tiers."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping
 

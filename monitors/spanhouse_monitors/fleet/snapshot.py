@@ -1,7 +1,5 @@
 """The present state of the hosts and checks of this store, as histograms that upstream tiers can merge."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 from functools import partial

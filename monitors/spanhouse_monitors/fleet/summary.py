@@ -1,7 +1,5 @@
 """The response of the fleet, from the histograms of snapshots."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field

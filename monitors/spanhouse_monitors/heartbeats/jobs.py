@@ -1,7 +1,5 @@
 """What is known about the jobs of a tenant."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """The reports of jobs, as ordinary points with the time of their arrival."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection
 from typing import NamedTuple

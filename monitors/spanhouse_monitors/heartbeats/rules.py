@@ -1,7 +1,5 @@
 """The states that follow from the reports of a job (docs/guides/heartbeats.md)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from typing import NamedTuple

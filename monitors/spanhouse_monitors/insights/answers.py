@@ -1,7 +1,5 @@
 """The response of the page Insights."""
 
-from __future__ import annotations
-
 from typing import Literal, TypeAlias
 
 from pydantic import Field

@@ -1,7 +1,5 @@
 """Entries for the trends and unusual periods of a service."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The endpoint of the page Insights."""
 
-from __future__ import annotations
-
 from pydantic import Field
 from spanhouse_access.roles import Action
 from spanhouse_query.interface.endpoints import Endpoint, Instant, Parameters

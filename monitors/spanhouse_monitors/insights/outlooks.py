@@ -1,7 +1,5 @@
 """Entries for resources that leak or will run out."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """The resources that can run out, and their metrics under current and older names."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Literal, TypeAlias, get_args

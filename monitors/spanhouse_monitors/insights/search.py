@@ -1,7 +1,5 @@
 """The search for insights. It works in batches and caches its progress, so that several requests can share the work."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The hourly traffic, errors and latency of services."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass

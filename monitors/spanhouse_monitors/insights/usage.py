@@ -1,7 +1,5 @@
 """The hourly usage of resources."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass

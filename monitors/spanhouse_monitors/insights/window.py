@@ -1,7 +1,5 @@
 """The hours that a search for insights reads."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Figures in the texts of entries."""
 
-from __future__ import annotations
-
 from spanhouse_runtime.units import humanize_measure
 
 from spanhouse_monitors.insights.answers import Unit

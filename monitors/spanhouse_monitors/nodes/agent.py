@@ -1,7 +1,5 @@
 """What the store knows about an agent."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TypeAlias
 

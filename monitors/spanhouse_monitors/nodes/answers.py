@@ -1,7 +1,5 @@
 """Response models of the endpoints for hosts."""
 
-from __future__ import annotations
-
 from pydantic import Field
 from spanhouse_alerting.analysis.host_capacity import Resource
 from spanhouse_query.interface.endpoints import Answer, ListMeta, Time

@@ -1,7 +1,5 @@
 """Endpoints that create enrolment tokens and list the enrolled hosts."""
 
-from __future__ import annotations
-
 from pydantic import Field
 from spanhouse_access.enrolment import Host, Permit
 from spanhouse_access.roles import Action

@@ -1,7 +1,5 @@
 """The series that say when hosts are full. The leader stores them, and built-in rules and the API read them."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 import orjson

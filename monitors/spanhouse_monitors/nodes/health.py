@@ -1,7 +1,5 @@
 """Rules for the health of hosts (docs/reference/hosts.md)."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 

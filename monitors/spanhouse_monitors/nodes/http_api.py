@@ -1,7 +1,5 @@
 """Endpoints that list hosts."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 

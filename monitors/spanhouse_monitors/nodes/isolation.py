@@ -1,7 +1,5 @@
 """Hosts that report, but reach none of their peers and are reached by none."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from anyio import to_thread

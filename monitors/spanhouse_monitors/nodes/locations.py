@@ -1,7 +1,5 @@
 """Endpoint for the locations whose agents have coordinates."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 
 from pydantic import Field

@@ -1,7 +1,5 @@
 """The host of an agent, with its health."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Literal, TypeAlias, get_args

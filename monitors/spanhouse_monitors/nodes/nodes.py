@@ -1,7 +1,5 @@
 """The hosts of each tenant with their health, and the conditions that become alerts."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from urllib.parse import urlencode

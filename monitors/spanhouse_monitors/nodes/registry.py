@@ -1,7 +1,5 @@
 """The agents of each tenant, according to their stored reports."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The hosts that users have removed before they expired."""
 
-from __future__ import annotations
-
 import orjson
 from spanhouse_query.interface.tenant_data import Documents
 from spanhouse_runtime.units import DAY_MS

@@ -1,7 +1,5 @@
 """Queries for the points from which the health of hosts is derived."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass
 from typing import TypeAlias

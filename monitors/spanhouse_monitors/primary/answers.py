@@ -1,7 +1,5 @@
 """Response models of `/api/v1/primary`."""
 
-from __future__ import annotations
-
 from typing import Literal, TypeAlias
 
 from pydantic import Field

@@ -1,7 +1,5 @@
 """The HTTP connection to another member. It stays open, because a candidate has only a second to collect votes."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from collections.abc import Callable

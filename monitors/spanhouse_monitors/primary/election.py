@@ -1,7 +1,5 @@
 """One member's part in the election, as a state machine without I/O. Times are seconds on the member's own clock."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from math import inf

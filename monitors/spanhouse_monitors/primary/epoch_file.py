@@ -1,7 +1,5 @@
 """The file with the highest epoch that a member knows, so that epochs keep growing after all members restart."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from pathlib import Path

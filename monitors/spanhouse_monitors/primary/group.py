@@ -1,7 +1,5 @@
 """A member of a group of instances, which takes part in the election over HTTP."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import logging

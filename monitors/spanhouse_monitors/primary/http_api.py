@@ -1,7 +1,5 @@
 """Endpoints that show the primary, and make another member the primary."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Prometheus metrics about the election of the primary."""
 
-from __future__ import annotations
-
 from spanhouse_runtime.declared_metric import DeclaredMetrics, gauge
 
 

@@ -21,8 +21,6 @@ This module does no I/O. The caller passes in reports, carries out `next_step`, 
 See also docs/internals/failover-and-regions.md.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from math import inf
 from typing import Literal, NamedTuple

@@ -1,7 +1,5 @@
 """The checks, rules, objectives and receivers of the API, which the primary changes and the other members copy."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import logging

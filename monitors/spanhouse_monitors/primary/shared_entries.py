@@ -1,7 +1,5 @@
 """Values that all members hold in memory, and that travel with their requests and replies."""
 
-from __future__ import annotations
-
 import secrets
 from collections import defaultdict
 from collections.abc import Mapping

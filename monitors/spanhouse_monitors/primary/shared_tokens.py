@@ -3,8 +3,6 @@
 A token changes only once, when it is revoked. So members merge their copies without a primary or a majority.
 """
 
-from __future__ import annotations
-
 import json
 
 from spanhouse_access.directory import Directory

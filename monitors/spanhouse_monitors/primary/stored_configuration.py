@@ -1,7 +1,5 @@
 """A member's copy of the group's configuration. The records are in their usual tables, and so is their encryption."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import astuple
 

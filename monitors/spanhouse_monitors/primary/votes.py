@@ -1,7 +1,5 @@
 """The messages between members, and the rules by which a member votes. Times are seconds on the member's own clock."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Literal
 

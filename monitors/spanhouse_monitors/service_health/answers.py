@@ -1,7 +1,5 @@
 """Response models for the health of a service."""
 
-from __future__ import annotations
-
 from typing import Literal, TypeAlias
 
 from pydantic import Field

@@ -1,7 +1,5 @@
 """Endpoints for everybody. Of the checks with `public: true`, they use only the name, the state and the uptime."""
 
-from __future__ import annotations
-
 import gzip
 import math
 import time

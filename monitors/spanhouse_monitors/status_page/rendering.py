@@ -1,7 +1,5 @@
 """The HTML of the status page, which has no scripts and loads nothing, and the SVG of badges."""
 
-from __future__ import annotations
-
 import math
 import unicodedata
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Which resources the sent minutes cover, so that a late host does not need the points of all others."""
 
-from __future__ import annotations
-
 from array import array
 from collections import defaultdict
 from collections.abc import Iterable, Set

@@ -4,8 +4,6 @@ What was sent cannot be taken back. So each series has a position, the time of i
 point adds its difference to that point. An earlier point that arrives late adds nothing: it was included.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass

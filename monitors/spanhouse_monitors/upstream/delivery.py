@@ -1,7 +1,5 @@
 """Delivery of stored batches to the upstream tier, in order and until they are accepted or refused as invalid."""
 
-from __future__ import annotations
-
 import gzip
 import logging
 from functools import partial

@@ -1,7 +1,5 @@
 """The attributes by which histograms are grouped, and the merging of groups that have too few hosts."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Set
 

@@ -1,7 +1,5 @@
 """Exponential histograms that can be added and subtracted (docs/adr/0004)."""
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_right
 from collections import Counter

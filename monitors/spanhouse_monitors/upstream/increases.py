@@ -1,7 +1,5 @@
 """What a point of a counter or histogram adds, and the histogram that many such increases form."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from dataclasses import dataclass, field

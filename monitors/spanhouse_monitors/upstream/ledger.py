@@ -1,7 +1,5 @@
 """The tables `rollups_sent` and `rollups_accepted`, which schema/0014_rollups_sent.sql describes."""
 
-from __future__ import annotations
-
 import base64
 import secrets
 import struct

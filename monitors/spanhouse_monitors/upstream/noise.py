@@ -1,7 +1,5 @@
 """Totals with noise, which are sent in place of the histograms of the metrics in `upstream_noise`."""
 
-from __future__ import annotations
-
 import logging
 from collections import Counter, defaultdict
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """What is sent to the upstream tier, and where."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Regions and zones, and the merging of those that have too few hosts to be sent."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Histograms of the values of gauges and sums, by zone."""
 
-from __future__ import annotations
-
 import logging
 import re
 from collections import Counter, defaultdict

@@ -1,7 +1,5 @@
 """Histograms that downstream tiers have sent to this store."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 

@@ -1,7 +1,5 @@
 """The difference between what a period has and what was sent for it."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 

@@ -1,7 +1,5 @@
 """The histograms of one minute, and their form in OTLP."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple, TypeAlias

@@ -1,7 +1,5 @@
 """The points of cumulative counters and of histograms, which are converted one by one."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence, Set
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Which interval and attributes apply to which time. Periods are named by their end, in unix milliseconds."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass

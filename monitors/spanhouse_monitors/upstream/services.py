@@ -1,7 +1,5 @@
 """Histograms of the requests that services have handled."""
 
-from __future__ import annotations
-
 import re
 import zlib
 from collections import Counter, defaultdict

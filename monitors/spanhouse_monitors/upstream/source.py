@@ -1,7 +1,5 @@
 """What the sources of histograms have in common. Minutes are named by their end, in unix milliseconds."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The leader's work for the upstream tier: it stores a revision for each period that has changed, and sends it."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Endpoints for the weekly report and its schedule."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import date
 from typing import Annotated

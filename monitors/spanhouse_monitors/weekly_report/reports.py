@@ -1,7 +1,5 @@
 """Creation of weekly reports, and of the notifications that carry them."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from spanhouse_alerting.commits.journal import LeaseLost

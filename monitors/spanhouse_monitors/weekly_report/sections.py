@@ -1,7 +1,5 @@
 """The sections of a weekly report, from the same sources as the pages that they link to."""
 
-from __future__ import annotations
-
 import logging
 import math
 from collections import Counter

@@ -1,7 +1,5 @@
 """The seven days that a report covers, and when it is due."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from datetime import date, datetime, time, timedelta
 from typing import get_args

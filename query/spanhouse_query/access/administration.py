@@ -1,7 +1,5 @@
 """What the endpoints for admins have in common."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from pydantic import Field

@@ -1,7 +1,5 @@
 """Endpoints that read and verify the audit log."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import asdict
 from typing import Annotated, Any

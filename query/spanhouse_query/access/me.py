@@ -1,7 +1,5 @@
 """Endpoint that tells a client who it is, what it may do, and how it can sign in."""
 
-from __future__ import annotations
-
 import shlex
 from typing import Literal
 

@@ -1,7 +1,5 @@
 """Endpoints that send a browser to the OpenID Connect provider, and receive it when it comes back."""
 
-from __future__ import annotations
-
 import hmac
 import logging
 from functools import partial

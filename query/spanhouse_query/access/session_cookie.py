@@ -1,7 +1,5 @@
 """The cookie with the secret of a session."""
 
-from __future__ import annotations
-
 from spanhouse_access.authentication import cookie_name
 from spanhouse_access.origin import Origin
 from spanhouse_access.sessions import Session

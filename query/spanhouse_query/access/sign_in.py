@@ -1,7 +1,5 @@
 """Endpoints that sign in and out, and set passwords."""
 
-from __future__ import annotations
-
 import logging
 from functools import lru_cache
 

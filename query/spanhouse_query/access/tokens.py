@@ -1,7 +1,5 @@
 """Endpoints with which admins manage API tokens."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from pydantic import BaseModel, Field, ValidatorFunctionWrapHandler, WrapValidator

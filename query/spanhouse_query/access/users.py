@@ -1,7 +1,5 @@
 """Endpoints with which admins manage users."""
 
-from __future__ import annotations
-
 from pydantic import BaseModel, Field
 from spanhouse_access.roles import Grants
 from starlette.responses import Response

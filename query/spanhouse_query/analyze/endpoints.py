@@ -10,8 +10,6 @@ Its result is a table of cells with the key (place, step), in which cells withou
     step    the index of a step of the time series; `ALL` for the whole period
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The gauge `spanhouse_analyze`, with which PromQL and rules read a measure of an analysis. Times are milliseconds."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 

@@ -1,7 +1,5 @@
 """What identifies the groups of an analysis: their labels and filters. A key begins with the letter of its type."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Collection, Iterable, Mapping

@@ -1,7 +1,5 @@
 """Hints about names of groups and measures for which no selected span or log record has a value."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 

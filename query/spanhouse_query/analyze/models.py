@@ -1,7 +1,5 @@
 """The parameters and the response of an analysis."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal
 
 from pydantic import Field

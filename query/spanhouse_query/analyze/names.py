@@ -7,8 +7,6 @@ row has, or an attribute. The subject says whether the rows are spans or log rec
 `Name.condition` goes the other way. It writes the filter that finds the rows of one group, such as `service = "cart"`.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from typing import Literal

@@ -1,7 +1,5 @@
 """Reading of the measures of an analysis for one period."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial

@@ -4,8 +4,6 @@ A cell has several lists of `people`: for all its rows, and for those that have 
 the minimum, which suffices to tell whether several cells reach it together.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 

@@ -4,8 +4,6 @@ The spans or records are read once. Their aggregates by group and step are then 
 others together, and for all.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Endpoints that list, store, export and import dashboards."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import partial

@@ -5,8 +5,6 @@ value for the place where it stands. It also defines `$__interval`, `$__interval
 `$__range_s` and `$__range_ms`.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable
 from itertools import count

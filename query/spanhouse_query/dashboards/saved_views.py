@@ -1,7 +1,5 @@
 """Endpoints for saved views: named links to pages of the web UI."""
 
-from __future__ import annotations
-
 import re
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Queries for the calls to databases in the rollups of the service map."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import NamedTuple
 

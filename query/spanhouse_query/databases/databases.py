@@ -1,7 +1,5 @@
 """Endpoints for all databases with their callers, and for one database over time."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Literal
 

@@ -1,7 +1,5 @@
 """Selection of the periods whose spans are read, so that the cost of grouping statements has a limit."""
 
-from __future__ import annotations
-
 import math
 
 from spanhouse_runtime.units import SECOND_NS

@@ -1,7 +1,5 @@
 """The SQL query that groups the spans of calls to a database by statement."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import chain
 

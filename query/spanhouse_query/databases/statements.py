@@ -1,7 +1,5 @@
 """Endpoint for the statements that services send to a database, grouped without their values."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any, Literal
 

@@ -1,7 +1,5 @@
 """Filters that find the spans of a statement in the trace search."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """The group of exceptions that caused another one, found in the latest traces of that one."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

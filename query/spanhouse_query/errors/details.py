@@ -1,7 +1,5 @@
 """Endpoints that show one group of exceptions, and resolve, mute or reopen it."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any, Literal
 

@@ -1,7 +1,5 @@
 """SQL for the exceptions of spans and log records, with the columns by which they are grouped."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

@@ -4,8 +4,6 @@ The groups of each hour are cached until the hour gets more data, so a repeated 
 Hours are read from the oldest on, and the search ends when it has found all requested groups.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import AsyncIterator, Collection, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Endpoint for the exceptions of spans and log records, grouped by service, type, message and stack frames."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Any, Literal, get_args

@@ -1,7 +1,5 @@
 """SQL for the exceptions in log records, without those that spans have recorded too."""
 
-from __future__ import annotations
-
 from spanhouse_query.filters import LOG
 from spanhouse_query.filters.exception_events import HAS_EXCEPTION
 from spanhouse_query.filters.log_filter import LOGS_IN_RANGE, TRACE_MARGIN, build_log_filter

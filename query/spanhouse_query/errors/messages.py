@@ -1,7 +1,5 @@
 """Short forms of error messages, which keep the part that tells one message from another."""
 
-from __future__ import annotations
-
 import re
 
 # The status and the details within the text that the gRPC libraries of Python, Go, Node.js and .NET put around them.

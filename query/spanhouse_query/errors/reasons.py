@@ -1,7 +1,5 @@
 """The reason of a failure as a short text without values, from a span or from the attributes of log records."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 

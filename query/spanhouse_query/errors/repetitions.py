@@ -6,8 +6,6 @@ The innermost span counts, so that retries and siblings count separately. An exc
 record with its ids.
 """
 
-from __future__ import annotations
-
 from spanhouse_storage.span_columns import START_NS
 
 from spanhouse_query.errors.logged_exceptions import IS_LOGGED_EXCEPTION

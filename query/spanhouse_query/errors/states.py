@@ -1,7 +1,5 @@
 """The states of groups of exceptions. A group is open unless a user has resolved or muted it."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import Any, Literal
 

@@ -1,7 +1,5 @@
 """The readable names of a service's types of exceptions."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from spanhouse_query.errors.exceptions import read_groups

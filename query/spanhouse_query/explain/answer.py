@@ -1,7 +1,5 @@
 """The response of /api/v1/explain. Incidents store parts of it."""
 
-from __future__ import annotations
-
 from typing import Literal, TypeAlias
 
 from pydantic import Field

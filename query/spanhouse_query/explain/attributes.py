@@ -1,7 +1,5 @@
 """The instance, version, zone or attribute that separates the affected spans of a finding from the others."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The decision which end of a slow call is its cause."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 

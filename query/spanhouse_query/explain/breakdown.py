@@ -1,7 +1,5 @@
 """The change of the requests' duration, divided into its parts, and the change of their errors."""
 
-from __future__ import annotations
-
 import numpy as np
 from spanhouse_calls.groups import Integers, group_rows
 from spanhouse_runtime.units import humanize_duration

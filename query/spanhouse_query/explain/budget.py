@@ -1,7 +1,5 @@
 """The time that an explanation may take. A step that is late is left out, and the answer says so."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Coroutine, Iterable
 from typing import Any

@@ -12,8 +12,6 @@ All splits are rated at once, in arrays with the axes (measure, series, step). T
 its first axis instead: stored spans, the requests that they represent under sampling, errors, and duration.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

@@ -9,8 +9,6 @@ and are no longer strong, and some add score to the cause.
 `Evidence.type` describes the types of evidence that the rules use.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 from typing import Any

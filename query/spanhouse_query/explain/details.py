@@ -9,8 +9,6 @@ to read, so this module reads them afterwards, for a sample of the spans of at m
 vote on the reason or statement. No score changes. A span is given by its index in the forest.
 """
 
-from __future__ import annotations
-
 import textwrap
 from collections import Counter
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """The search for changes in the calls between services, for ranges whose spans are deleted."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterator
 

@@ -1,7 +1,5 @@
 """The edges of the service map in a range, from its rollups."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import TypeAlias

@@ -1,7 +1,5 @@
 """The endpoint that explains what changed."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from pydantic import Field, model_validator

@@ -1,7 +1,5 @@
 """The answer to the question what changed between a window and a baseline."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from itertools import chain

@@ -1,7 +1,5 @@
 """The search for nodes at which more failures or rejections begin than before."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """A change that points to a node, and the text of its evidence."""
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Hashable, Iterable

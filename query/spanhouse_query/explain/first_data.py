@@ -1,7 +1,5 @@
 """The comparison for a new installation or service, which has no traces in its usual baseline."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from spanhouse_runtime.units import MILLISECOND_NS, SECOND_NS

@@ -1,7 +1,5 @@
 """The requests of the baseline and the window as trees of spans."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """The search for groups of spans whose time or count has grown, and for the spans that show it."""
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 import numpy as np

@@ -3,8 +3,6 @@
 It is measured for all requests together, for those of each service and name, and for those with a slower step.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Literal, NamedTuple
 

@@ -1,7 +1,5 @@
 """The search for operations that fail less often or are faster than before, so that people can confirm a fix."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The search for operations that log a pattern more often than before, or no longer log a usual one."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """The patterns that the examined spans have logged."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 

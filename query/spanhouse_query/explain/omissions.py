@@ -1,7 +1,5 @@
 """The steps of an explanation that can be late, and the sentence that names those that were left out."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import Literal, TypeAlias
 

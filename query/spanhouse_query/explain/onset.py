@@ -10,8 +10,6 @@ The search has two passes, because rollups are cheap but coarse, and spans are e
 Times are in nanoseconds, except in the query of the rollups, which takes seconds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any

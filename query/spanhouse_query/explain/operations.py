@@ -1,7 +1,5 @@
 """The totals of operations in the rollups, which guide the choice of traces."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 from typing import NamedTuple

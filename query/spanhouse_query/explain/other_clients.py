@@ -1,7 +1,5 @@
 """The search for new work at a slow database or host, which can come from any of its clients."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """The time that each span spends without its children, and how much of it the parent waits for."""
 
-from __future__ import annotations
-
 import numpy as np
 from spanhouse_calls.groups import Integers
 from spanhouse_calls.spans import Kind

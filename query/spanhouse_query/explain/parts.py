@@ -1,7 +1,5 @@
 """The parts into which the time of requests is divided."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Literal, NamedTuple, TypeAlias
 

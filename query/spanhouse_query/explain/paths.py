@@ -1,7 +1,5 @@
 """The search for operations that now often leave out steps which they usually take, or take new ones."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """The search for an instance, node, zone or version to which changes are confined, also across services."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The ranges and requests that an explanation compares."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from spanhouse_query.explain.omissions import Step

@@ -1,7 +1,5 @@
 """The search for queues that lag. It uses rollups, because a consumer can run much later and in another trace."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from typing import Any

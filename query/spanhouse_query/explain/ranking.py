@@ -1,7 +1,5 @@
 """The causes that follow from findings, and the verdict."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field

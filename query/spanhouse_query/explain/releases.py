@@ -1,7 +1,5 @@
 """The search for services that run another version in the window than in the baseline."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 import numpy as np

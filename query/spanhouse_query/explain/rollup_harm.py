@@ -7,8 +7,6 @@ Failures are compared for each service and for each name of its requests. Durati
 more requests for a slow operation are no slowdown.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple, TypeAlias
 

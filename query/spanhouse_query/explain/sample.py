@@ -1,7 +1,5 @@
 """A sample of whole traces from a range, as columns."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, fields, replace
 from typing import Any

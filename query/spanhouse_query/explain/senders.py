@@ -1,7 +1,5 @@
 """The resources of the examined spans, and the places in which they run."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The search for parts of requests that take longer than before, or that are repeated more often."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any

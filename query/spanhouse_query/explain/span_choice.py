@@ -1,7 +1,5 @@
 """The choice of a few spans of the sample, and of short periods, which are read in more detail."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Tests that tell a change from chance. Their unit is the trace, because the calls of one trace are not independent."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 from statistics import NormalDist

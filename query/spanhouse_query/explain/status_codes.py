@@ -1,7 +1,5 @@
 """The status codes of HTTP and gRPC, and whom they blame."""
 
-from __future__ import annotations
-
 import re
 
 # The names of the codes from 1 on.

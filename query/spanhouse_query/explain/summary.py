@@ -3,8 +3,6 @@
 The summary has at most one sentence each for the harm, the reason and the triggers, and one or two for the place.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Sequence
 

@@ -1,7 +1,5 @@
 """The search for callers that give up sooner than before, while the called node is as fast as it was."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The comparison of the traces of two ranges."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

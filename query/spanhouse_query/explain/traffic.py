@@ -1,7 +1,5 @@
 """The rate of requests in both ranges, and the operation whose traffic has surged."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """The changes of state that may have set off the first cause: a release, a flag, a client, or more traffic."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Literal

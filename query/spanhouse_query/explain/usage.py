@@ -1,7 +1,5 @@
 """The search for pods that near their limit of CPU or memory, and for blocked event loops."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection
 

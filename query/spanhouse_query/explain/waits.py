@@ -1,7 +1,5 @@
 """The search for services that wait for a connection, or for calls that used to run in parallel."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Syntax tree for conditions on spans, which the filter language and TraceQL have in common."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Literal

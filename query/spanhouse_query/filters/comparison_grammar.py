@@ -3,8 +3,6 @@
 The name decides which operators and values are valid. `grammar` has the whole language, and explains guesses.
 """
 
-from __future__ import annotations
-
 from typing import TypeGuard
 
 from spanhouse_runtime.durations import parse_duration_ns

@@ -1,7 +1,5 @@
 """Translation of comparisons in a filter, such as `duration > 1s`, to SQL conditions on the table `spans`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import partial
 

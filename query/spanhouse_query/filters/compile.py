@@ -1,7 +1,5 @@
 """Compiler from the syntax tree of a filter to an SQL condition on spans, log records or series of metrics."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence, Set
 from dataclasses import dataclass, replace
 from dataclasses import field as dataclass_field

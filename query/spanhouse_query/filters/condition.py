@@ -1,7 +1,5 @@
 """Translation of a filter's text to an SQL condition, after a look at which attributes exist in the database."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """The spellings of one condition: comparisons as in SQL, and `name:value` as in Lucene, KQL, Datadog and LogsQL."""
 
-from __future__ import annotations
-
 import json
 import re
 from typing import NamedTuple

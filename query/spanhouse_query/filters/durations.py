@@ -1,7 +1,5 @@
 """Comparison of attributes whose values are durations as Go writes them, such as `15ms` or `1m30.5s`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 _DURATION = r"^[+-]?(?:\d{1,19}(?:\.\d+)?(?:ns|us|\x{b5}s|\x{3bc}s|ms|s|m|h))+$"

@@ -1,7 +1,5 @@
 """Exceptions that arrive as log records with the ids of a span. Searches treat them as events of that span."""
 
-from __future__ import annotations
-
 from spanhouse_runtime.units import MINUTE_NS
 
 from spanhouse_query.filters.ast import Attribute, Compare, Contains, Exists, Field, In, Node

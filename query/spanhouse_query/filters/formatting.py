@@ -1,7 +1,5 @@
 """Conversion of stored names and values of attributes to the syntax of the filter language."""
 
-from __future__ import annotations
-
 import json
 import math
 from typing import Literal

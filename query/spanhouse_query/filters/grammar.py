@@ -18,8 +18,6 @@ Besides returning the syntax tree, it takes notes in a `Search`. Hints about mis
 must not guess, so they set `is_exact`, which makes these errors, and turns off loose matching such as that of words.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Lexer that divides filters and TraceQL queries into names, values and operators."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass

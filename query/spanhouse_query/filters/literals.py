@@ -1,7 +1,5 @@
 """Values in filters and TraceQL queries, and which values and operators each field allows."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """Translation of comparisons with the fields that only log records have, such as `severity >= warn`, to SQL."""
 
-from __future__ import annotations
-
 from spanhouse_query.filters.ast import FieldName, Operator
 from spanhouse_query.filters.comparisons import operation
 from spanhouse_query.filters.literals import SEVERITIES

@@ -1,7 +1,5 @@
 """SQL conditions on log records, built from request parameters."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

@@ -1,7 +1,5 @@
 """The line of a log record as it was sent. 0035_line_layouts.sql describes the column `layout`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

@@ -1,7 +1,5 @@
 """Searches in logs with OTLP's lists and maps. These are stored in base64, so the Bloom filter lacks their words."""
 
-from __future__ import annotations
-
 from spanhouse_runtime.units import SECOND_NS
 
 from spanhouse_query.filters.ast import And, Contains, Node, Or

@@ -1,7 +1,5 @@
 """The field `pattern` of log records, such as `user * opened order *`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from itertools import groupby

@@ -1,7 +1,5 @@
 """Parser of the names of fields and attributes in filters, such as `status` and `resource."host.name"`."""
 
-from __future__ import annotations
-
 from spanhouse_query.filters.ast import Attribute, Field
 from spanhouse_query.filters.lexer import FILTER, Token
 from spanhouse_query.filters.literals import parse_string

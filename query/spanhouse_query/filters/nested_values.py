@@ -5,8 +5,6 @@ inside the list or map, at any depth, but not to the keys of maps. The same appl
 which is stored as JSON text with the letter `j`.
 """
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Parsing functions that the filter language and TraceQL have in common, such as for lists and operators."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 

@@ -4,8 +4,6 @@ Parts of an invalid filter that read as a sentence or a trace id are put in quot
 condition are not, so that they keep their error.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Plain text in a search, such as `4711`, `conn*` or `"card declined"`, which can stand in place of a condition."""
 
-from __future__ import annotations
-
 import re
 
 from spanhouse_query.filters.ast import Contains, Everything, Node

@@ -1,7 +1,5 @@
 """SQL conditions on a span that depend on other spans of its trace, such as its parent."""
 
-from __future__ import annotations
-
 from spanhouse_storage.span_columns import START_NS
 
 from spanhouse_query.filters.ast import Relative

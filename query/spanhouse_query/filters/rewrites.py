@@ -1,7 +1,5 @@
 """Other readings of a filter that finds nothing, such as a regular expression in place of plain text."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from itertools import combinations

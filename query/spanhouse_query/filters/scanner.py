@@ -4,8 +4,6 @@ For example, `-a b:(1 OR 2)` becomes `not a and (b : 1 or b : 2)`. Text that is 
 that a mistyped filter gets an error instead of an empty result. `pasted_text` then recognizes messages among those.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """A filter as the user wrote it, with what the parser learned about it besides the syntax tree."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from spanhouse_query.filters.ast import Attribute, Everything, Field, Node

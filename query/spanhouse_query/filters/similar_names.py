@@ -1,7 +1,5 @@
 """Names that a user may have meant by an attribute that no data has."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from difflib import get_close_matches

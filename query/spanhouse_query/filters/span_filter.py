@@ -1,7 +1,5 @@
 """SQL conditions on spans, built from request parameters."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

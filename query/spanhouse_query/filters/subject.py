@@ -1,7 +1,5 @@
 """Names of the fields and attributes that filters on spans, log records and series of metrics can use."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 

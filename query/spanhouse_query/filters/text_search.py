@@ -14,8 +14,6 @@ Two facts about the storage shape the SQL:
   skip data. This filter lacks the words in lists and maps, which it only sees in base64.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable

@@ -11,8 +11,6 @@ whole       = "trace.duration" operator duration
             | "trace.services" ( "has" | "in" ) "(" text { "," text } ")"
 """
 
-from __future__ import annotations
-
 from spanhouse_query.filters.ast import And, Compare, Everything, Field, FieldName, InTrace, Node, Not
 from spanhouse_query.filters.comparison_grammar import ComparisonGrammar
 from spanhouse_query.filters.grammar import FilterGrammar

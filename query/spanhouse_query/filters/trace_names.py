@@ -1,7 +1,5 @@
 """Names that refer to another span of the trace: `root.tenant.id` to its root, and `trace.user.id` to any span."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 Owner = Literal["root", "trace"]

@@ -1,7 +1,5 @@
 """Conditions for values that stand for more than their text: wildcards, and the words after a colon."""
 
-from __future__ import annotations
-
 import re
 
 from spanhouse_query.filters.ast import Attribute, Compare, Exists, Field, Node, Operator, Or

@@ -4,8 +4,6 @@ A value is a string that begins with a letter for its type, as in `attribute_typ
 b bool, x bytes, a list, k map). If the span lacks the field or attribute, the text is empty.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any
 

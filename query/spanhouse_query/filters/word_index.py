@@ -1,7 +1,5 @@
 """Use of the table `log_words`, which limits a search to the minutes and services that have its words."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Sequence, Set

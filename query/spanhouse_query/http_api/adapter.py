@@ -1,7 +1,5 @@
 """The adapter that turns an HTTP request into the call of an operation, and its result into a response."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Callable, Iterable

@@ -1,7 +1,5 @@
 """The check that every request passes before its handler runs: who sends it, for which tenant, and may they."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Shared parts of response models: a base class, instants, and lists with a limit."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Annotated
 

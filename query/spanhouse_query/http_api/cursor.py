@@ -4,8 +4,6 @@ A cursor contains the time range, so that all pages use the same range although 
 of the other parameters, so that it cannot be used for another search.
 """
 
-from __future__ import annotations
-
 import base64
 import binascii
 import hashlib

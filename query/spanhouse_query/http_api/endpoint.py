@@ -1,7 +1,5 @@
 """The declaration of an endpoint, and the context that its handler receives."""
 
-from __future__ import annotations
-
 import inspect
 import re
 from collections.abc import Awaitable, Callable, Iterable, Mapping

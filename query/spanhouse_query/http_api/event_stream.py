@@ -1,7 +1,5 @@
 """Responses with server-sent events, which last until their client leaves or may not read any more."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import AsyncGenerator, Awaitable, Callable

@@ -1,7 +1,5 @@
 """ASGI middleware: cancellation of abandoned requests, and headers for caches and browsers."""
 
-from __future__ import annotations
-
 import anyio
 from spanhouse_runtime.resources import own_resources
 from spanhouse_storage.tenant import TENANT_HEADER

@@ -1,7 +1,5 @@
 """OpenAPI document, generated from the declarations of the endpoints."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property

@@ -1,7 +1,5 @@
 """The registry of operations, from which routes and the OpenAPI document are made, and the one way to run them."""
 
-from __future__ import annotations
-
 import time
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """Types of request parameters, which define how parameters are parsed and how the OpenAPI document describes them."""
 
-from __future__ import annotations
-
 import re
 from typing import Annotated, Any, ClassVar
 

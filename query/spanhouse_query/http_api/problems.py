@@ -1,7 +1,5 @@
 """Error responses of the HTTP API, as problem details (RFC 9457)."""
 
-from __future__ import annotations
-
 import logging
 from typing import Any
 

@@ -11,8 +11,6 @@ the oldest span in the WAL have started at 12:00:20:
 Under a steady flow, the collector leaves out the second wait of the last request (`QueryActivity`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Collection, Iterable
 from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Background work that runs once for all requests that need it, and only as long as one does."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Collection, Hashable, Iterator
 from contextlib import contextmanager

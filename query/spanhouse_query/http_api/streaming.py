@@ -1,7 +1,5 @@
 """Responses that are sent while they are generated."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Mapping
 
 from starlette.responses import Response, StreamingResponse

@@ -1,7 +1,5 @@
 """The tags that group the operations of the OpenAPI document. The manual has a page for each."""
 
-from __future__ import annotations
-
 import re
 
 # The first pattern that matches the start of a route decides.

@@ -1,7 +1,5 @@
 """Access to the traces and metrics of a tenant, for requests and for background work such as rules."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field

@@ -3,8 +3,6 @@
 A step stores marks, then copies, then its progress. So the next step completes one that was interrupted.
 """
 
-from __future__ import annotations
-
 import logging
 import time
 from collections.abc import Awaitable, Callable, Collection, Mapping

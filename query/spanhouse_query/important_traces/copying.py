@@ -1,7 +1,5 @@
 """Copying of the spans and log records of traces. A repetition adds only what is missing."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple

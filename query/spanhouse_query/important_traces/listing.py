@@ -1,7 +1,5 @@
 """Endpoint that lists important traces."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import get_args
 

@@ -1,7 +1,5 @@
 """The table `important_traces`, whose rows say why a trace is kept."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from typing import Literal, NamedTuple

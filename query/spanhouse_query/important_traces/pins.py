@@ -1,7 +1,5 @@
 """Endpoints that say how long a trace stays, and pin or unpin it."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import get_args
 

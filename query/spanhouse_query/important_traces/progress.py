@@ -1,7 +1,5 @@
 """Search for the minutes that have got data since their traces were selected. Times are unix seconds."""
 
-from __future__ import annotations
-
 import time
 from collections import defaultdict
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Selection of failed and slow traces, and of examples of exceptions, within the limits for an hour."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 

@@ -1,7 +1,5 @@
 """The calls of a sample, each with the work of its callee and the call that led to it."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """The endpoint that lists faults in the instrumentation, the timeouts and the retries of services."""
 
-from __future__ import annotations
-
 from anyio import to_thread
 from pydantic import Field
 from spanhouse_access.roles import Action

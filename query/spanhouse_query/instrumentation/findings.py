@@ -1,7 +1,5 @@
 """The types of findings with their remedies, and their summary from single spans."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from typing import Literal, NamedTuple

@@ -6,8 +6,6 @@ If it took 20 ms until yesterday, or mostly fails, it has a fault, which such a 
 runs jobs or consumes messages, long ones are the work that its latency is about.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping, Sequence
 from itertools import accumulate

@@ -1,7 +1,5 @@
 """The finding for a service that answers calls, but has stopped sending spans."""
 
-from __future__ import annotations
-
 from spanhouse_runtime.units import MINUTE_NS
 
 from spanhouse_query.http_api.endpoint import RequestContext

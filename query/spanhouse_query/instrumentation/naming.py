@@ -1,7 +1,5 @@
 """Findings about the names of spans and the attributes that identify a service."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterator

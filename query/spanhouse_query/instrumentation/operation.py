@@ -1,7 +1,5 @@
 """The request or statement that a client or server span describes, in current and older semantic conventions."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Literal, NamedTuple

@@ -1,7 +1,5 @@
 """The finding for a service that calls more external peers than the service map keeps apart."""
 
-from __future__ import annotations
-
 from spanhouse_calls import EdgeTable
 from spanhouse_calls.edges import MAX_PEERS, OTHER_PEERS
 

@@ -4,8 +4,6 @@ A call without a server span proves nothing, because its peer may not be traced.
 with the traces that began while they ran.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence

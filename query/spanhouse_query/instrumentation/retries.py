@@ -1,7 +1,5 @@
 """Retries that multiply, because several services of a path repeat their failed calls."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence

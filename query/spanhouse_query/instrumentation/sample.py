@@ -1,7 +1,5 @@
 """A sample of traces as trees, with the fields that show how their spans were made."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import accumulate

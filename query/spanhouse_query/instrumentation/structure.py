@@ -8,8 +8,6 @@ A trace's tree refers to spans by their index. Its `tops` are the spans without 
 earliest top that names no parent either.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator
 from itertools import pairwise

@@ -3,8 +3,6 @@
 Only times of one process are subtracted, so the clocks of caller and callee may differ.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Sequence

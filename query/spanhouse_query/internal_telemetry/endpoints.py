@@ -1,7 +1,5 @@
 """Endpoints for liveness, readiness, metrics and status."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import asdict, dataclass
 from functools import partial

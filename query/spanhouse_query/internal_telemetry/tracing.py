@@ -4,8 +4,6 @@ OpenTelemetry's defaults read OTEL_* variables and raise if one names something 
 are meant for traced applications and must not keep Spanhouse from starting. So this module does not use the defaults.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Awaitable, Callable
 from contextlib import AbstractContextManager

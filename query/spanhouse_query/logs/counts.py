@@ -1,7 +1,5 @@
 """Endpoint that counts log records over time, by severity, service or an attribute."""
 
-from __future__ import annotations
-
 from pydantic import Field
 from spanhouse_runtime.units import MINUTE_NS
 

@@ -1,7 +1,5 @@
 """The shapes of log records on two sides: a release and the other versions, or selected traces and the rest."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Endpoint that groups log records by pattern, and compares the patterns of releases or of traces."""
 
-from __future__ import annotations
-
 import fnmatch
 import glob
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Log records as the API returns them, and the statement that reads them."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from typing import Annotated, Any, Literal, NamedTuple, cast

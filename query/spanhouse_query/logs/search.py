@@ -1,7 +1,5 @@
 """Endpoints that search log records, and return those around one record."""
 
-from __future__ import annotations
-
 import math
 from functools import partial
 from typing import Literal, NamedTuple

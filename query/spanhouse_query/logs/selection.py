@@ -1,7 +1,5 @@
 """The request parameters that select log records, and the metadata of responses about them."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from pydantic import Field

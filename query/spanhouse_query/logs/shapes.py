@@ -3,8 +3,6 @@
 A miner such as Drain depends on the order of its input, so collectors would disagree. These steps have no state.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from operator import itemgetter

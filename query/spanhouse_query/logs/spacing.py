@@ -1,7 +1,5 @@
 """Reading of log records that are at least some time apart, as Loki's parameter `interval` asks for."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -5,8 +5,6 @@ Announcements of several collectors can appear out of order. So a cursor has a t
 announcement, and the batches since then that were already returned.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import accumulate

@@ -1,7 +1,5 @@
 """Endpoint that returns the log records of a trace, or of a span and its descendants."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Literal
 

@@ -1,7 +1,5 @@
 """Reading of sorted log records in growing time windows, so that a search reads little and ends in time."""
 
-from __future__ import annotations
-
 import math
 from contextlib import suppress
 from dataclasses import dataclass

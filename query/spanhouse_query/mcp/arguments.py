@@ -1,7 +1,5 @@
 """The arguments that tools share."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from pydantic import ConfigDict, Field, WithJsonSchema

@@ -1,7 +1,5 @@
 """The list of tools, and the one way to call them."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The endpoint /mcp. It imports the SDK with its first request, because that takes over a second and 30 MB."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from importlib import import_module

@@ -1,7 +1,5 @@
 """The tools as a server of the official SDK, over HTTP and over standard input and output."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Mapping
 from importlib.metadata import version
 from typing import Any

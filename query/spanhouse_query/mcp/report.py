@@ -1,7 +1,5 @@
 """The result of a tool: text that fits a size by leaving out its least important rows."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 

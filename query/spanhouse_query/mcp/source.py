@@ -1,7 +1,5 @@
 """The operations of the API, as tools call them."""
 
-from __future__ import annotations
-
 from typing import Any
 from urllib.parse import urlencode
 

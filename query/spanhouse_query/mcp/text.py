@@ -1,7 +1,5 @@
 """The formats of values in the results of tools."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """The comparison of all metrics of a service in two periods, which also shows how often its processes started."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple, TypeAlias

@@ -1,7 +1,5 @@
 """The points that were dropped because their metric had too many series. Answers about such a metric say so."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable
 from functools import partial

@@ -1,7 +1,5 @@
 """The endpoint for the pods of a service."""
 
-from __future__ import annotations
-
 from typing import get_args
 
 from pydantic import Field

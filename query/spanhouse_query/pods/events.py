@@ -1,7 +1,5 @@
 """The warning events of Kubernetes about a service, which are stored as log records."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from pydantic import Field

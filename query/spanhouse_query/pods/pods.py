@@ -1,7 +1,5 @@
 """The pods of a service, from the metrics of the Collector's receivers `k8s_cluster` and `kubeletstats`."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence, Set
 from typing import Any, Literal, NamedTuple

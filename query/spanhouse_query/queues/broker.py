@@ -1,7 +1,5 @@
 """The backlog of queues according to metrics of their brokers."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple

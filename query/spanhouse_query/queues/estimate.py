@@ -8,8 +8,6 @@ and is wrong if consumers share the messages or each get all of them. Wait times
   that were sent since those that this consumer now receives.
 """
 
-from __future__ import annotations
-
 import math
 
 import numpy as np

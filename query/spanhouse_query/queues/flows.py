@@ -1,7 +1,5 @@
 """Messages that were sent to each queue and received from it, from the rollups of the service map."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass, field, replace
 from functools import partial

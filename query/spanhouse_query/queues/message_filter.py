@@ -1,7 +1,5 @@
 """The filter that finds the spans of a queue."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Collection

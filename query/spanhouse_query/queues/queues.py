@@ -1,7 +1,5 @@
 """Endpoints for all queues with their producers and consumers, and for one queue over time."""
 
-from __future__ import annotations
-
 import math
 
 from anyio import to_thread

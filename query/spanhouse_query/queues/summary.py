@@ -1,7 +1,5 @@
 """Producers and consumers of each queue in a time range, and the state of the queue at its end."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Response models for the service map, and functions that compute their fields from a table of edges."""
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections.abc import Mapping, Sequence

@@ -7,8 +7,6 @@ and rates by a test of two counts. A rate must also double or halve, because tra
 An edge that begins to fail needs less evidence, because missing it costs more than a false report.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from math import sqrt

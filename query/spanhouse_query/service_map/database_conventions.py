@@ -1,7 +1,5 @@
 """Names that one database gets from the stable semantic conventions and from the earlier ones."""
 
-from __future__ import annotations
-
 # Values of `db.system.name` with those of `db.system`.
 _EARLIER_SYSTEMS = {
     "actian.ingres": "ingres",

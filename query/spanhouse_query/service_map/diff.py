@@ -1,7 +1,5 @@
 """Endpoint that compares the service maps of two time ranges."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import partial
 from typing import Literal

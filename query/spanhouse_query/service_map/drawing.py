@@ -1,7 +1,5 @@
 """Drawings of the service map and the topology, as text for the tools Graphviz (in its language DOT) and Mermaid."""
 
-from __future__ import annotations
-
 import html
 import re
 from collections.abc import Mapping, Sequence

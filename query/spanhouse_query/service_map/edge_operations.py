@@ -1,7 +1,5 @@
 """Endpoint for the operations behind an edge of the service map. Rollups lack them, so they are read from spans."""
 
-from __future__ import annotations
-
 from pydantic import BaseModel, Field
 from spanhouse_calls.spans import Trait
 from spanhouse_storage.span_columns import has_failed

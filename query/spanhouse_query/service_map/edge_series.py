@@ -1,7 +1,5 @@
 """Endpoint for the calls between two nodes of the service map over time."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import replace
 from typing import Any

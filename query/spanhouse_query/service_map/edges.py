@@ -1,7 +1,5 @@
 """Queries for the edges of the service map, from stored rollups and, for the last minutes, from spans."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass

@@ -13,8 +13,6 @@ A trace counts where it first reaches a server or consumer, or else at its job. 
 Edges do not say whether a job or a request has made a call. So the jobs of a server count at that server.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Display names of queues in different brokers, and of peers in different namespaces."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterable

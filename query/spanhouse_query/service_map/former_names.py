@@ -3,8 +3,6 @@
 Saved filters, rules and silences have these names, so they still select the node.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import lru_cache
 from typing import NamedTuple

@@ -10,8 +10,6 @@ equally well, it chooses none.
 If the client has named the namespace in `service.peer.namespace`, it follows the address after `NAMESPACE_MARK`.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping

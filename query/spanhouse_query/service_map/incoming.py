@@ -1,7 +1,5 @@
 """Endpoint for the requests that enter the system: those of all services, without the calls between them."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """Spans that were stored after the rollup of their minute. The service map lacks their calls until the next one."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

@@ -4,8 +4,6 @@ If these minutes have too many spans, their edges are estimated from a sample of
 Each tenant has one cache entry with spans, because the live minutes move and old entries would displace others.
 """
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Mapping

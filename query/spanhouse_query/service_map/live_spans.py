@@ -3,8 +3,6 @@
 Each tenant has one cache entry of each kind, because the live minutes move and old entries would displace others.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Hashable, Sequence
 from dataclasses import dataclass
 from functools import partial

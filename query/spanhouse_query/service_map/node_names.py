@@ -1,7 +1,5 @@
 """Names of the nodes on the service map: which names are services, and how peers are displayed."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """Queries for the nodes of the service map, and for the requests that each node received."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable
 from dataclasses import dataclass, field
 from functools import partial

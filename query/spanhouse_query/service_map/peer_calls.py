@@ -1,7 +1,5 @@
 """Totals and time series of calls, which the endpoints for databases and queues compute from service map edges."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass, replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Assignment of calls without a server span to the service behind their address (docs/reference/service-map.md)."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace

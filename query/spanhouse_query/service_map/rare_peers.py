@@ -1,7 +1,5 @@
 """The budget of external peers in an answer. The collector only applies it to the minutes that it rolls up."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Nodes of the service map that are values of a resource attribute instead of services."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable
 from dataclasses import replace

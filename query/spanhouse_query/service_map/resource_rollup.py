@@ -1,7 +1,5 @@
 """Queries for the rollups by resource. Minutes that have none, or an outdated one, must be read from spans."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Self

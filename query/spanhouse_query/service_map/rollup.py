@@ -4,8 +4,6 @@ The valid versions of all minutes, hours and days are read first, and then exact
 versions are stored for another hour, so a new version does not change a result halfway (docs/adr/0008).
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Any

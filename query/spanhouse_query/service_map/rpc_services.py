@@ -1,7 +1,5 @@
 """The services that answer an RPC service, such as `shop.Stock`. Without a connection, gRPC reports only this name."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 

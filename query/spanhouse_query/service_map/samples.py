@@ -1,7 +1,5 @@
 """The errors and the latency by which the nodes and edges of the service map are judged, and their usual values."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import partial
 from typing import TypeAlias

@@ -1,7 +1,5 @@
 """The calls that a request is about: those of one environment or of all, between workloads or through sidecars."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ Their calls are found by matching spans for each request, as far back as spans a
 minutes from the rollups by resource instead.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any

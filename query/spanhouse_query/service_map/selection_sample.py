@@ -9,8 +9,6 @@ With a timeout of ten seconds and two cores or more, the budget is two million s
     30 million           2 million         those of them that are among one in 15 traces
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import replace

@@ -3,8 +3,6 @@
 The map depends only on the stored spans, not on the order in which they arrived.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Endpoint for the nodes and edges of the service map that are failing or slower (docs/reference/health.md)."""
 
-from __future__ import annotations
-
 from anyio import to_thread
 from pydantic import BaseModel, Field
 from spanhouse_calls.edges import EdgeKey

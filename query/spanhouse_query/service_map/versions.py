@@ -1,7 +1,5 @@
 """Query for the versions of services that sent spans in two time ranges."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Literal
 

@@ -1,7 +1,5 @@
 """Endpoint for the environments and teams that other requests can select."""
 
-from __future__ import annotations
-
 from pydantic import BaseModel, Field
 from spanhouse_runtime.units import HOUR_NS, MILLISECOND_NS, MINUTE_NS
 

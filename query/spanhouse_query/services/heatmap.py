@@ -3,8 +3,6 @@
 Counts come from the rollups (totals for each minute, hour or day), or from the spans if the request has a filter.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping
 from dataclasses import replace

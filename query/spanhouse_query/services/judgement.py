@@ -1,7 +1,5 @@
 """The periods that are compared to judge a time range, in the same way for each view (docs/reference/health.md)."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Hashable, Mapping
 from dataclasses import dataclass
 from functools import partial

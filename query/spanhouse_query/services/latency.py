@@ -4,8 +4,6 @@ Percentiles are estimated from the rollups (totals for each minute, hour or day)
 and computed from spans otherwise.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Queries for a list of services or operations, and its comparison with the past."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from functools import partial

@@ -1,7 +1,5 @@
 """Rules that mark a service or operation as failing, silent, slower or new, and rank it (docs/reference/health.md)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Literal, get_args

@@ -1,7 +1,5 @@
 """The requests of each service or operation in each minute, from which short ranges are added up."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Literal

@@ -1,7 +1,5 @@
 """Tells the requests of a service from its outgoing calls and its inner steps."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping
 from dataclasses import dataclass, field

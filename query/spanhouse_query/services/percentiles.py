@@ -9,8 +9,6 @@ statistic as the relative midpoint 2 lo hi / (lo + hi) of its bucket, clipped to
 relative error is at most 1.083 %, also after interpolation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Request rates of services, operations and calls, which cover only the time in which there were requests."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from pydantic import BaseModel, Field

@@ -12,8 +12,6 @@ status at 13:20, that is an outage. Those after the last collector count too, be
 spans of a service. Shares of an operation's spans are compared, so more or less traffic changes nothing.
 """
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence

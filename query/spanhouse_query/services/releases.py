@@ -7,8 +7,6 @@ A program that reports metrics about a service may have a version of its own. So
 count only for services without spans. Those of logs are in another table.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import groupby, pairwise

@@ -1,7 +1,5 @@
 """The rows of rollups and the spans that belong to a service, an environment and their requests."""
 
-from __future__ import annotations
-
 import hashlib
 from dataclasses import replace
 from typing import Annotated, Any, Literal

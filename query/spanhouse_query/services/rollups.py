@@ -1,7 +1,5 @@
 """Queries on the rollups of requests, errors and durations: red_1m, red_1h and red_1d (docs/adr/0008)."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Endpoints that list services and their operations with request rates, errors and latency."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Any, Literal, cast
 

@@ -1,7 +1,5 @@
 """Request parameters that select spans, and queries by time step, for the endpoints for latency and heat maps."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Literal

@@ -4,8 +4,6 @@ Pages and rules add up their ranges from these entries, so only periods with new
 period is its number of writes, if the store knows it. Otherwise it is its number of spans, which costs a statement.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple

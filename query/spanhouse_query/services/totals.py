@@ -1,7 +1,5 @@
 """Totals of requests in a time range, for each service or for each operation of a service."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 

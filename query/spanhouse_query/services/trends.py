@@ -1,7 +1,5 @@
 """Errors and latency in each step of a time range, for each service and for all of them together."""
 
-from __future__ import annotations
-
 import numpy as np
 from pydantic import BaseModel, Field
 from spanhouse_calls.groups import Integers

@@ -1,7 +1,5 @@
 """Endpoint for the requests, errors and latency of each version of a service. Rollups lack versions: it reads spans."""
 
-from __future__ import annotations
-
 from pydantic import BaseModel, Field
 from spanhouse_storage.span_columns import HAS_FAILED
 

@@ -1,7 +1,5 @@
 """The spans of checks, which are stored like those of a service, but do not count as one."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal
 
 from pydantic import Field

@@ -5,8 +5,6 @@ estimated cost to its budget before it allocates memory. Small requests run at o
 FairSemaphore, so that neither a few large requests nor a single tenant delay all others.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 import threading

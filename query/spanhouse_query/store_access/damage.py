@@ -1,7 +1,5 @@
 """How responses describe damaged files of the store."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from pydantic import BaseModel, Field

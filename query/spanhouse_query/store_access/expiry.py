@@ -1,7 +1,5 @@
 """The times before which each kind of data may be deleted, and the words that tell users about it."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from spanhouse_storage import Retention

@@ -1,7 +1,5 @@
 """Refusal of work for which a process in a small container has no memory left, before the kernel kills it."""
 
-from __future__ import annotations
-
 import mmap
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The minutes whose calls a request could not count exactly, because they have too many spans and no rollup yet."""
 
-from __future__ import annotations
-
 import time
 from dataclasses import dataclass
 

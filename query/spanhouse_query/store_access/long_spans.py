@@ -1,7 +1,5 @@
 """Search for long spans that started in a time range, but count after it because they ended later (docs/adr/0025)."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

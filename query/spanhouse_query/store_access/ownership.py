@@ -1,7 +1,5 @@
 """Environments and teams of services, from their resource attributes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from difflib import get_close_matches

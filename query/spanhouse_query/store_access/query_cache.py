@@ -4,8 +4,6 @@ With this cache, a service map of an hour takes a third of the CPU time. ClickHo
 because the time range of live queries moves.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 import time

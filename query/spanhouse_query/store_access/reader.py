@@ -1,7 +1,5 @@
 """ClickHouse queries of one API request, and the metadata about them in the response."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Awaitable, Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """The definition of a request and of its service, as SQL (docs/reference/requests.md)."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from typing import Any

@@ -21,8 +21,6 @@ Two further statements judge single operations, if the first one has found any t
 SERVER spans with a local parent. `spanhouse_calls` has their rules.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

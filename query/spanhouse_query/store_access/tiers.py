@@ -3,8 +3,6 @@
 Each part of a time range is read from the coarsest rollup that is exact there (docs/adr/0008).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Literal

@@ -1,7 +1,5 @@
 """Time ranges, and instants and durations as text. All values are integer nanoseconds, in UTC."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from datetime import UTC, datetime

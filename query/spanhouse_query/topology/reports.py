@@ -1,7 +1,5 @@
 """The topology with the bandwidth and the capacity that peers and their hosts report as metrics."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass

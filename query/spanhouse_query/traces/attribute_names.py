@@ -1,7 +1,5 @@
 """The names of the attributes of the latest spans or log records, from which hints choose similar names."""
 
-from __future__ import annotations
-
 from spanhouse_runtime.units import SECOND_NS
 
 from spanhouse_query.filters import LOG, Subject

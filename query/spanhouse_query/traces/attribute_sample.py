@@ -4,8 +4,6 @@ There is no index of attributes. So a query reads spans from the end of the time
 the sample needs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Endpoints that suggest attributes and values for filters."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Literal
 

@@ -1,7 +1,5 @@
 """The endpoint for the targets of a service's outgoing calls. Rollups lack them, so they are read from spans."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 from typing import Any

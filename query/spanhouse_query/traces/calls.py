@@ -3,8 +3,6 @@
 The peer comes from attributes, because the spans of a file have no stored peer.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from functools import cache

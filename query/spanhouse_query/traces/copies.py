@@ -1,7 +1,5 @@
 """Reading of important traces, whose copies replace the spans and log records that have expired."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 Spans are stored as they were sent, so queries read both. The native module names the database by the same tags.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 

@@ -14,8 +14,6 @@ names, the sample of stored names, and the probes for values and readings. A tim
 A term is one condition as the user wrote it. Its tokens have positions, so a suggestion is an edit of the user's text.
 """
 
-from __future__ import annotations
-
 import anyio
 
 from spanhouse_query.filters.search import Search, Term

@@ -1,7 +1,5 @@
 """The request that each trace of a page served, which says more than a root span named `GET`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from typing import Any

@@ -8,8 +8,6 @@
 Only answers have these names. Exceptions are grouped by what was sent, so the ids of groups do not depend on them.
 """
 
-from __future__ import annotations
-
 import re
 
 STACK_START = 200

@@ -1,7 +1,5 @@
 """Search for the time range of a trace in the trace index, so that a query for its spans reads few other spans."""
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Endpoint for the spans that link to a span. Links have no index, so it searches only the time around that span."""
 
-from __future__ import annotations
-
 from pydantic import BaseModel, Field
 from spanhouse_runtime.units import MINUTE_NS
 from spanhouse_storage.span_columns import IS_ERROR

@@ -1,7 +1,5 @@
 """The matching span of each trace on a page of search results, and the values of the columns that a user chose."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from pydantic import Field

@@ -1,7 +1,5 @@
 """Reading of complete spans, with those merged that Zipkin's reporters sent in parts or with shared ids."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from functools import partial

@@ -4,8 +4,6 @@ ClickHouse applies the replacements, in order, as regular expressions of RE2. It
 its own dialect, and keeps lists of different lengths apart.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

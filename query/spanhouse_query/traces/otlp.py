@@ -1,7 +1,5 @@
 """Export of stored traces in the OTLP format, in parts of limited size."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Callable, Sequence
 
 from anyio import to_thread

@@ -1,7 +1,5 @@
 """Encoding of spans as OTLP/JSON. Fields with default values are omitted, except for the most important ones."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Encoding of spans as binary OTLP."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Callable, Mapping, Sequence
 

@@ -4,8 +4,6 @@ Spans are read in time windows, the latest first. A trace starts no later than a
 contain traces that start before the current window. Traces found so far that start later are in their final order.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 

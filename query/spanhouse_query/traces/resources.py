@@ -1,7 +1,5 @@
 """Resources of spans, which describe their senders by attributes such as `service.name`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """The choice of the spans to read from a range, so that the cost does not depend on how many it has."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from itertools import accumulate

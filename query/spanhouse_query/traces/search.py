@@ -1,7 +1,5 @@
 """Endpoint that searches traces by conditions on their spans."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 from operator import attrgetter

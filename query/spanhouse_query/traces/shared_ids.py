@@ -7,8 +7,6 @@ The collector resolves them within a request. These remain if the spans arrive i
 - A server span has the id of its client, if nothing told the collector that there is a client.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Lookup of a trace by 64 bits, which tools such as Datadog show even if the id has 128."""
 
-from __future__ import annotations
-
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.trace_ids import parse_trace_id
 

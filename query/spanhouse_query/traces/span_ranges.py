@@ -6,8 +6,6 @@ The server splits a large trace into ranges of limited size, so that it needs li
 resource is repeated in each range with its spans, which OTLP allows.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import AsyncIterator
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ Each line of the attribute has frames from the outermost to the innermost, marke
     [event loop blocked by];checkout (app.py:30);~dumps (json/__init__.py:231) 513
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Sequence

@@ -4,8 +4,6 @@ The SQL query hardly uses functions, because ClickHouse needs more time to analy
 traces. For the same reason, it names the PREWHERE condition instead of leaving that to the optimizer.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass, replace
 from operator import attrgetter

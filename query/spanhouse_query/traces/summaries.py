@@ -1,7 +1,5 @@
 """Summaries of traces, and searches that sort all traces of a time range, read from the trace index."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal

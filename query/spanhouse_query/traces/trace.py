@@ -1,7 +1,5 @@
 """Endpoint that returns one trace as OTLP or as columns."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, Literal
 

@@ -1,7 +1,5 @@
 """Scripts, styles and fonts of the web page, and links that let browsers load them all at once."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Endpoints for URL templates, with which the web UI links attributes and stack frames to other tools."""
 
-from __future__ import annotations
-
 import re
 from typing import Literal
 

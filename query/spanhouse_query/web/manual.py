@@ -1,7 +1,5 @@
 """Routes of the manual, which ui/manual builds into static files. Like the scripts of the page, they need no login."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from urllib.parse import quote
 

@@ -5,8 +5,6 @@ Nodes are boxes of one size on a grid, each in a column to the right of its call
 the left side of the callee. Lengths are in pixels, and y grows downwards. The page's style sheet has the colours.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from html import escape
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Serving below the path of `public_url`. Routes and handlers only know paths without this prefix."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from urllib.parse import unquote

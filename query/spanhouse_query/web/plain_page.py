@@ -1,7 +1,5 @@
 """Plain page with the services, calls and traces of the last hour. It works without scripts."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from html import escape
 from importlib.resources import files

@@ -1,7 +1,5 @@
 """Endpoint that notifies open web pages of new data and of changes in alerting, by server-sent events."""
 
-from __future__ import annotations
-
 import time
 from collections import OrderedDict
 from collections.abc import AsyncGenerator, Callable

@@ -1,7 +1,5 @@
 """Routes of the web page, which is built from ui into static files."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import re

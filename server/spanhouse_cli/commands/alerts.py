@@ -1,7 +1,5 @@
 """The commands `spanhouse alerts ...`, which check and try rules, and show alerts."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 from pathlib import Path

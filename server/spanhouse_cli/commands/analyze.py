@@ -1,7 +1,5 @@
 """The command `spanhouse analyze`, which groups spans or log records and prints their measures."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The commands `spanhouse audit ...`, which list and verify the audit log."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import click

@@ -1,7 +1,5 @@
 """The commands `spanhouse backup` and `spanhouse restore`."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import click

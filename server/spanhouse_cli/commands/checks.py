@@ -1,7 +1,5 @@
 """The commands that list checks and hosts, and those that start the agent."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """The command `spanhouse compliance`, which lists what an auditor asks."""
 
-from __future__ import annotations
-
 import click
 
 from spanhouse_cli.api import JSON_FLAG, Api, with_api

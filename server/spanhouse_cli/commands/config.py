@@ -1,7 +1,5 @@
 """The command `spanhouse config`, which prints the configuration options and where each value was set."""
 
-from __future__ import annotations
-
 import json
 import re
 

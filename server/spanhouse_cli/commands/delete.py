@@ -1,7 +1,5 @@
 """The command `spanhouse delete`, which removes selected data for good."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The command `spanhouse demo`, which runs an example shop that sends traces, logs and metrics."""
 
-from __future__ import annotations
-
 import contextlib
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """The command `spanhouse explain`, which shows what changed between two time ranges, and at which service."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from textwrap import indent
 from typing import Any

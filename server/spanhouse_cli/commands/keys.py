@@ -1,7 +1,5 @@
 """The commands `spanhouse keys ...`, which create, list and revoke API keys."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path

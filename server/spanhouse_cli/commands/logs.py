@@ -1,7 +1,5 @@
 """The command `spanhouse logs`, which searches and follows log records."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Iterable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """The command `spanhouse mcp`, which gives a coding agent the tools of a running Spanhouse."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 from typing import Any

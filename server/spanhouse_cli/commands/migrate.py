@@ -1,7 +1,5 @@
 """The command `spanhouse migrate`, which updates the database schema."""
 
-from __future__ import annotations
-
 from contextlib import ExitStack, closing
 
 import click

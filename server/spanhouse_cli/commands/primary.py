@@ -1,7 +1,5 @@
 """The commands `spanhouse primary` and `spanhouse witness`, for instances that elect a primary."""
 
-from __future__ import annotations
-
 import time
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The command `spanhouse promote`, which moves data to a ClickHouse server or cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import click

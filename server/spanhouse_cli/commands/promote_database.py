@@ -1,7 +1,5 @@
 """The command `spanhouse promote --from-database`, which moves a single server's database to a cluster."""
 
-from __future__ import annotations
-
 from contextlib import closing
 
 import click

@@ -1,7 +1,5 @@
 """What `spanhouse promote` does for the embedded engine: ask for the move, show its progress, delete the old data."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import os

@@ -1,7 +1,5 @@
 """The commands `spanhouse quarantine ...`, which show, retry and delete telemetry that could not be stored."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any

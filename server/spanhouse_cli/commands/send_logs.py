@@ -1,7 +1,5 @@
 """The command `spanhouse send-logs`, which sends the lines of standard input or of files."""
 
-from __future__ import annotations
-
 import os
 import signal
 import socket

@@ -1,7 +1,5 @@
 """The commands that run a server: `spanhouse up`, `spanhouse collector` and `spanhouse query`."""
 
-from __future__ import annotations
-
 import click
 from spanhouse_server.configuration.loading import Configuration
 from spanhouse_server.configuration.settings import ALERTING, INGEST, QUERIES, options_in

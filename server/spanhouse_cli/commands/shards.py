@@ -1,7 +1,5 @@
 """The command `spanhouse shards`, which lists the servers of a cluster, and sends new data to more of them."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """The command `spanhouse status`, which shows the state of a running server."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping
 from contextlib import suppress

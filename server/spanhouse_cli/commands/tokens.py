@@ -1,7 +1,5 @@
 """The commands `spanhouse tokens ...`, which create, list and revoke API tokens."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """The commands `spanhouse users ...`, which manage who can sign in."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The command `spanhouse verify`, which finds damaged files of the store and sets them aside."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

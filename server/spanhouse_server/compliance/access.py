@@ -1,7 +1,5 @@
 """The items about tokens and the audit log."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 

@@ -1,7 +1,5 @@
 """The items that follow from the options of this process."""
 
-from __future__ import annotations
-
 from urllib.parse import urlsplit
 
 from spanhouse_runtime.loopback import is_loopback

@@ -1,7 +1,5 @@
 """The items of the compliance list, and what a tenant requires."""
 
-from __future__ import annotations
-
 from typing import Literal, NamedTuple
 
 from pydantic import BaseModel, Field

@@ -1,7 +1,5 @@
 """The endpoints of the compliance list, and the job that raises its alerts."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 

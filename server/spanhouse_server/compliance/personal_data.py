@@ -1,7 +1,5 @@
 """The items about privacy rules, and about recent data that looks personal."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass, field
 

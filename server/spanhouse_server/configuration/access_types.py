@@ -1,7 +1,5 @@
 """Types of the options of access control."""
 
-from __future__ import annotations
-
 import re
 from ipaddress import IPv4Network, IPv6Network, ip_network
 from typing import TypeAlias

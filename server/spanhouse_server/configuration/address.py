@@ -1,7 +1,5 @@
 """Addresses that a server listens on, written as `HOST:PORT` or `unix:PATH`."""
 
-from __future__ import annotations
-
 import ipaddress
 import os
 import re

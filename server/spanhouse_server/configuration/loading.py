@@ -3,8 +3,6 @@
 Defaults are overridden by the configuration file, then by environment variables, then by command-line flags.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator, Mapping

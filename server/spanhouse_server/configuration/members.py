@@ -1,7 +1,5 @@
 """Type of the option that lists the members of a group, such as `eu=https://eu.example:4318 us=https://…`."""
 
-from __future__ import annotations
-
 import re
 
 from spanhouse_server.configuration.option_types import HTTP_URL, OptionType

@@ -1,7 +1,5 @@
 """Types of configuration options, which parse, check and format their values."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection
 from contextlib import suppress

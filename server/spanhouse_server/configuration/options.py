@@ -1,7 +1,5 @@
 """Definition of configuration options, from which flags, environment variables, help and documentation are derived."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any

@@ -5,8 +5,6 @@ with the flag `--data-dir`. `python -m docs.tables` writes docs/reference/config
 """
 
 # ruff: noqa: RUF009 - `option` returns a dataclass field
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from dataclasses import dataclass, field, fields

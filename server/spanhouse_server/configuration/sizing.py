@@ -1,7 +1,5 @@
 """Defaults for a process with little memory or few cores, and warnings about options that do not fit."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from spanhouse_runtime.resources import Resources

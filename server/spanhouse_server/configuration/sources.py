@@ -1,7 +1,5 @@
 """Reading of configuration options from a YAML file, environment variables and command-line flags."""
 
-from __future__ import annotations
-
 import difflib
 import re
 from collections.abc import Iterable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """Type of the option that declares the roles of spans, such as `chat:GET /poll=stream, *:GET /health=none`."""
 
-from __future__ import annotations
-
 import re
 
 from spanhouse_server.configuration.option_types import OptionType

@@ -1,7 +1,5 @@
 """Type of the option for rate limits by tenant, such as `*=5MiB/s,20000spans/s acme=50MiB/s beta=unlimited`."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

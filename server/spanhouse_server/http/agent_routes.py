@@ -1,7 +1,5 @@
 """The requests of agents to the address for OTLP over HTTP."""
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Awaitable, Callable, Mapping
 from typing import TYPE_CHECKING, TypeAlias

@@ -1,7 +1,5 @@
 """`POST /enrol` at the address for OTLP over HTTP, with which an agent registers or confirms its token."""
 
-from __future__ import annotations
-
 from http import HTTPStatus
 
 from spanhouse_access.audit.records import Event

@@ -1,7 +1,5 @@
 """Protection against web pages of other sites that send requests to this server through a user's browser."""
 
-from __future__ import annotations
-
 import ipaddress
 import logging
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """The reports of jobs to the address for OTLP over HTTP: `/heartbeat/NAME`, and `/start`, `/fail` or an exit code."""
 
-from __future__ import annotations
-
 import re
 from bisect import bisect
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The host names by which clients can reach this server."""
 
-from __future__ import annotations
-
 import ipaddress
 import os
 import re

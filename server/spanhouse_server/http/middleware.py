@@ -1,7 +1,5 @@
 """Middleware that answers readiness probes during a shutdown, and that requires certificates or a role."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from spanhouse_access.control import AccessControl

@@ -1,7 +1,5 @@
 """HTTP/1.1 connections that limit the size of headers, and ignore requests to switch to another protocol."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Collection

@@ -1,7 +1,5 @@
 """HTTP servers (uvicorn) on sockets that are opened before the servers start."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import socket

@@ -1,7 +1,5 @@
 """The HTTP endpoint that creates and stores an example trace, for users who have no instrumented application yet."""
 
-from __future__ import annotations
-
 import secrets
 import time
 from functools import cache

@@ -1,7 +1,5 @@
 """The HTTP endpoint that shows a trace file. It uses the receiver's converters, but no collector and no store."""
 
-from __future__ import annotations
-
 import re
 
 from anyio import CapacityLimiter, to_thread

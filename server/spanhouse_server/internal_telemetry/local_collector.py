@@ -1,7 +1,5 @@
 """Direct access to the collector in the same process, which stores traces and metrics about the server itself."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Coroutine
 from typing import Any

@@ -4,8 +4,6 @@ Names, labels and values remain the same. Counters become cumulative monotonic s
 start time of its series.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import pairwise

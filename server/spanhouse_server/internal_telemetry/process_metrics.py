@@ -1,7 +1,5 @@
 """Prometheus metrics about the process, which all kinds of Spanhouse servers have."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import mmap

@@ -1,7 +1,5 @@
 """Export of the server's own metrics over OTLP, to the collector in this process or to another endpoint."""
 
-from __future__ import annotations
-
 import asyncio
 import gzip
 import logging

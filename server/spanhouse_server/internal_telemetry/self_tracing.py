@@ -4,8 +4,6 @@ The query API records a span for each request, the collector for slow or failed 
 spans, so that tracing does not cause more tracing.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import os

@@ -1,7 +1,5 @@
 """The endpoints behind `spanhouse backup` and `spanhouse restore --only settings`."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable
 from contextlib import nullcontext

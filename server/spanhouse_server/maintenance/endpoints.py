@@ -1,7 +1,5 @@
 """The endpoints for tasks on the stored data. Their handlers get a `Maintenance` first."""
 
-from __future__ import annotations
-
 from spanhouse_query.http_api.endpoint import Endpoint
 
 from spanhouse_server.maintenance import backup, verification

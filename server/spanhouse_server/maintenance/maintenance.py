@@ -1,7 +1,5 @@
 """What tasks on the stored data work with, and the one way to run them."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import AsyncIterator, Awaitable, Callable

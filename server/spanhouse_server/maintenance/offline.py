@@ -1,7 +1,5 @@
 """Backup, restore and verification without a server. They migrate nothing, and so cannot use the API."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import math

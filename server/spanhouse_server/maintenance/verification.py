@@ -1,7 +1,5 @@
 """The endpoint behind `spanhouse verify`."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from functools import partial
 from typing import Literal

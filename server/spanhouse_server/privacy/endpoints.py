@@ -1,7 +1,5 @@
 """Endpoints for the privacy rules of a tenant."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from anyio import CapacityLimiter, to_thread

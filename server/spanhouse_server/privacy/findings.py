@@ -1,7 +1,5 @@
 """Search for attributes that look personal, by their names and by their values."""
 
-from __future__ import annotations
-
 import glob
 import ipaddress
 import json

@@ -1,7 +1,5 @@
 """What privacy rules would do to a sample of data."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from os.path import commonprefix

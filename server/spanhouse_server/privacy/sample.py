@@ -1,7 +1,5 @@
 """A sample of a tenant's recent data as OTLP requests, to which privacy rules can be applied as at ingest."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 from typing import Any, Literal, NamedTuple

@@ -1,7 +1,5 @@
 """The conventions of Alertmanager's API: names in camel case, times in RFC 3339, and errors as JSON strings."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from typing import Annotated
 

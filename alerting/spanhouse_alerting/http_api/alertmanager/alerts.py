@@ -1,7 +1,5 @@
 """Endpoints that receive the alerts of other programs, and list all firing alerts."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """Endpoints that list, create, change and expire silences."""
 
-from __future__ import annotations
-
 import uuid
 from dataclasses import replace
 from typing import Literal, Self

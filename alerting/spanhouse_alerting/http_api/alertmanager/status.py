@@ -1,7 +1,5 @@
 """Endpoints for the configuration and the health, from which amtool reads the routes."""
 
-from __future__ import annotations
-
 from importlib.metadata import version
 from typing import Any
 

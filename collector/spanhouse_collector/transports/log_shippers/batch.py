@@ -1,7 +1,5 @@
 """Construction of an OTLP request from log lines. Storage recognizes their level, message and members later."""
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Mapping
 

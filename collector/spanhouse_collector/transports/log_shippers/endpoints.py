@@ -1,7 +1,5 @@
 """The HTTP endpoints for logs: `/v1/logs`, which receives lines as well as OTLP, and Loki's push API."""
 
-from __future__ import annotations
-
 from http import HTTPStatus
 
 from starlette.responses import PlainTextResponse, Response

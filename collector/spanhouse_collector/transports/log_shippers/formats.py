@@ -1,7 +1,5 @@
 """Detection of what a body for `/v1/logs` contains. Senders often declare a wrong content type, as curl does."""
 
-from __future__ import annotations
-
 import codecs
 import json
 import re

@@ -1,7 +1,5 @@
 """Conversion of lines of text or JSON to OTLP."""
 
-from __future__ import annotations
-
 import json
 import re
 import time

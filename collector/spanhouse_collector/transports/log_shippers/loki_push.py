@@ -3,8 +3,6 @@
 The labels of a stream become its resource, and the structured metadata of an entry the attributes of its record.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterator

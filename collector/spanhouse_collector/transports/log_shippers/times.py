@@ -1,7 +1,5 @@
 """The time that a log line has itself. Times are Unix nanoseconds, or 0 if there is none."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from datetime import datetime

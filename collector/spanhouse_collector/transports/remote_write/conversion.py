@@ -1,7 +1,5 @@
 """Conversion of a `prometheus.WriteRequest` to OTLP. All labels, also `job`, become attributes of data points."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from functools import lru_cache
 from typing import Any

@@ -1,7 +1,5 @@
 """The HTTP endpoint for remote write."""
 
-from __future__ import annotations
-
 import logging
 import re
 

@@ -1,7 +1,5 @@
 """Exemplars of remote write. Senders put them into separate entries, but OTLP keeps them within data points."""
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_left
 from collections import defaultdict

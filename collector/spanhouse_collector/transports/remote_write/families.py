@@ -1,7 +1,5 @@
 """The types and help texts of Prometheus' metrics. Samples have neither, and metadata comes in separate requests."""
 
-from __future__ import annotations
-
 _COUNTER_SUFFIXES = (b"_total", b"_count", b"_sum", b"_bucket")
 _MAX_FAMILIES = 20_000
 _MAX_HELP_BYTES = 1024

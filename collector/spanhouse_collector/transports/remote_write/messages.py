@@ -1,7 +1,5 @@
 """The protobuf messages within a `prometheus.WriteRequest`, which are not published as a Python package."""
 
-from __future__ import annotations
-
 import struct
 from typing import Any
 

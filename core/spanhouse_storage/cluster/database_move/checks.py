@@ -1,7 +1,5 @@
 """Conditions for moving a database. All functions raise StoreError."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 

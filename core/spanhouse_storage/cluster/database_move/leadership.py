@@ -1,7 +1,5 @@
 """The leases that a move holds: one against a second move, and that of rollups, so that they wait for the history."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 

@@ -2,8 +2,6 @@
 
 # ruff: noqa: S608 - only quoted names are inserted into statements
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Iterable

@@ -7,8 +7,6 @@ The records and staging tables are in the old database, so they exist as long as
 
 # ruff: noqa: S608 - only quoted names are inserted into statements
 
-from __future__ import annotations
-
 import re
 import secrets
 from collections.abc import Callable

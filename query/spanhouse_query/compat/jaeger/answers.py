@@ -1,7 +1,5 @@
 """Response models of Jaeger's API. Those of version 3 are also the messages of its gRPC API."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from pydantic import BaseModel, Field

@@ -1,7 +1,5 @@
 """Adapter that reads HTTP requests to Jaeger's API, and writes errors in the format of its version 1 or 3."""
 
-from __future__ import annotations
-
 import re
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Queries for the services, operations and calls between services that Jaeger's API returns."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from spanhouse_runtime.units import DAY_NS, SECOND_NS

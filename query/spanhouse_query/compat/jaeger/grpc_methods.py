@@ -1,7 +1,5 @@
 """Methods of Jaeger's gRPC service `jaeger.api_v3.QueryService`. Each yields encoded protobuf messages."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Callable
 from typing import Any
 

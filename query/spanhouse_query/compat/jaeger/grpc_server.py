@@ -1,7 +1,5 @@
 """gRPC server for version 3 of Jaeger's API, the service `jaeger.api_v3.QueryService`."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import AsyncIterator

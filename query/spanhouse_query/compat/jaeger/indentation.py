@@ -1,7 +1,5 @@
 """Indents JSON for the parameter `prettyPrint`, without holding a long answer in memory."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import AsyncIterator
 from typing import cast

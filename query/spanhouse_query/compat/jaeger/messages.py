@@ -1,7 +1,5 @@
 """Protobuf messages of the gRPC service `jaeger.api_v3.QueryService`, with the field numbers of jaeger-idl 0.14."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from google.protobuf import descriptor_pool, duration_pb2, message_factory, timestamp_pb2

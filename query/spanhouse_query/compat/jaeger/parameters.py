@@ -1,7 +1,5 @@
 """Parameters of Jaeger's HTTP API. Those of version 3 differ from those of version 1 only in their names."""
 
-from __future__ import annotations
-
 from typing import Annotated, Any
 
 import orjson

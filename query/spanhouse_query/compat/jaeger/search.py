@@ -1,7 +1,5 @@
 """Search for traces with the parameters of Jaeger's API."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from spanhouse_query.compat.jaeger.answers import JaegerServiceSummary, JaegerTraceSummary

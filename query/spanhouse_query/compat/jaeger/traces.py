@@ -4,8 +4,6 @@ Attributes and fields of OTLP become tags, events become logs, and links become 
 OpenTelemetry defines for Jaeger ("OpenTelemetry to Jaeger Transformation", "Mapping to non-OTLP Formats").
 """
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import groupby
 from operator import attrgetter

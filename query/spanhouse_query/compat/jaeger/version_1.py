@@ -1,7 +1,5 @@
 """Endpoints of Jaeger's API, version 1, which Jaeger's web page and Grafana's data source use."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Sequence
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Endpoints of Jaeger's HTTP API, version 3. Traces are in OTLP, other data as the messages of Jaeger's gRPC API."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 

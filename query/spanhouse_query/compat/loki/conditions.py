@@ -1,7 +1,5 @@
 """SQL that compares the text of a label, or converts it to a number."""
 
-from __future__ import annotations
-
 from spanhouse_runtime.regex import matches_whole
 
 from spanhouse_query.compat.loki.statement import Statement, let

@@ -1,7 +1,5 @@
 """Handlers of Loki's API that describe the labels of streams, and the fields of the newest records."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence, Set

@@ -1,7 +1,5 @@
 """Warnings about queries that Loki answers differently."""
 
-from __future__ import annotations
-
 from spanhouse_query.metrics.series.annotations import add_warning
 
 

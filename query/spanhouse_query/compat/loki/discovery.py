@@ -1,7 +1,5 @@
 """Handlers of Loki's API that list streams, labels and their values."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The features that Grafana's Logs Drilldown may use, and the queries that its paths accept."""
 
-from __future__ import annotations
-
 from spanhouse_query.compat.loki.syntax import LogQuery
 from spanhouse_query.compat.loki.translation import parse_logql
 from spanhouse_query.http_api.answers import Answer

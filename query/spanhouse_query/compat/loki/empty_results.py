@@ -1,7 +1,5 @@
 """Explanation of an empty result by a label that the records lack."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator
 from contextlib import suppress

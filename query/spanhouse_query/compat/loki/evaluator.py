@@ -1,7 +1,5 @@
 """The operators of LogQL that differ from those of PromQL."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

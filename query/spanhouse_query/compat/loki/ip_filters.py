@@ -1,7 +1,5 @@
 """SQL for label filters with `ip()`, which in Loki keep each record that an earlier stage has given an error."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from spanhouse_query.compat.loki import syntax

@@ -4,8 +4,6 @@ The attributes of a resource are the labels of a stream. They have priority over
 priority over the members and pairs of its line.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 

@@ -4,8 +4,6 @@ A JSON line is restored from its layout. Without one, it is rebuilt from its mem
 The spaces are unknown, and so is whether a key with dots was nested, so a search tries each of these spellings.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """The small languages within LogQL's strings. Each function raises ValueError with a message for users."""
 
-from __future__ import annotations
-
 import ipaddress
 import re
 

@@ -5,8 +5,6 @@ logs        = "{" matchers "}" { line_filter | "|" stage | "[" duration "]" | "o
 line_filter = ("|=" | "!=" | "|~" | "!~" | "|>" | "!>") text { "or" text }
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """SQL for Loki's structured metadata: the attributes and fields that were sent beside the line of a record."""
 
-from __future__ import annotations
-
 import re
 
 ID_DIGITS = {"trace_id": 32, "span_id": 16}

@@ -1,7 +1,5 @@
 """SQL for arrays with the names and values of labels."""
 
-from __future__ import annotations
-
 from spanhouse_query.compat.loki.statement import let
 
 EXTRACTED = "_extracted"

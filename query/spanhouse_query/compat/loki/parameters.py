@@ -1,7 +1,5 @@
 """The parameters and the response of Loki's API."""
 
-from __future__ import annotations
-
 from typing import Annotated, Any, Literal, Self
 
 from pydantic import BaseModel, BeforeValidator, Field, model_validator

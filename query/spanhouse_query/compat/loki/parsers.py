@@ -1,7 +1,5 @@
 """SQL for the labels that parsers extract from a line."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Handler of Loki's API for patterns. They are those of the page Logs, written for the line filter `|>`."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections import defaultdict

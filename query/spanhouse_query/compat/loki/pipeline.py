@@ -1,7 +1,5 @@
 """Translation of a selector and its pipeline to SQL. A label is only computed if a filter or the result needs it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 

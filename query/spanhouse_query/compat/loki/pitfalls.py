@@ -3,8 +3,6 @@
 `guess_pitfalls` reads only the query. `find_pitfalls` warns only if the records show that a query misses something.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Handlers of Loki's API for queries."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import Any

@@ -3,8 +3,6 @@
 ClickHouse reduces the records that belong to the same windows to one sample. Each step has at most two such buckets.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial

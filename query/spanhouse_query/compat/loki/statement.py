@@ -1,7 +1,5 @@
 """The conditions and parameters of the SQL for a pipeline, and the values in it that only Python can compute."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """SQL for the labels of stored records. `labels.py` has the same rules for records that have been read."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Set
 from dataclasses import dataclass, field

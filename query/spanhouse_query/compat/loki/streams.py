@@ -1,7 +1,5 @@
 """Lists of records with their labels and lines after a pipeline."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

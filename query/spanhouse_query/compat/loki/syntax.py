@@ -1,7 +1,5 @@
 """The syntax tree of LogQL's selectors, pipelines and range functions."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Literal, NamedTuple
 

@@ -1,7 +1,5 @@
 """The functions of LogQL's templates. Their annotations are checked in each call."""
 
-from __future__ import annotations
-
 import base64
 import math
 import operator

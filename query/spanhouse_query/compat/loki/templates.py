@@ -1,7 +1,5 @@
 """The templates of `line_format` and `label_format`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextvars import ContextVar
 

@@ -3,8 +3,6 @@
 Each range function becomes a selector of the metric LOG_RANGE, with its text in a matcher. `ranges.py` reads those.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress

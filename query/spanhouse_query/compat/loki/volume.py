@@ -1,7 +1,5 @@
 """Handler of Loki's API for the size of logs by label, from which Logs Drilldown lists services."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from pydantic import Field

@@ -1,7 +1,5 @@
 """The words that the line filters of a query need, for the index of words."""
 
-from __future__ import annotations
-
 import re
 from itertools import chain, takewhile
 

@@ -1,7 +1,5 @@
 """Adapter that reads HTTP requests to Prometheus' API, and writes errors in its format."""
 
-from __future__ import annotations
-
 import logging
 from functools import partial
 from typing import Literal, TypeAlias

@@ -1,7 +1,5 @@
 """Endpoints of Prometheus' API that list series, labels, label values, metrics and exemplars."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """List of the endpoints of Prometheus' API under the path /prometheus, which Grafana's Prometheus data source uses."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
 from functools import partial, wraps

@@ -1,7 +1,5 @@
 """Parameters of Prometheus' API. Timestamps are unix seconds or RFC 3339, durations are seconds or have units."""
 
-from __future__ import annotations
-
 import math
 import re
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """Endpoints of Prometheus' API that evaluate and format PromQL expressions."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Any

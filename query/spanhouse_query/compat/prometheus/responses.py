@@ -1,7 +1,5 @@
 """Conversion of PromQL results to the JSON of Prometheus' API."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from operator import add
 from typing import Any

@@ -4,8 +4,6 @@ Equal subscriptions of a tenant share one `Feed`, which evaluates the query and 
 reader skips events. A feed has no credentials: each reader is admitted by itself, and all of them may see the same.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import time

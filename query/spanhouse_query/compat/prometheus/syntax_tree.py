@@ -1,7 +1,5 @@
 """The syntax tree of a PromQL expression in the JSON of Prometheus, from which clients explain a query."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import orjson

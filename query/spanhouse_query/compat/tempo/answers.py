@@ -1,7 +1,5 @@
 """Response models of Tempo's API. They are protobuf messages as JSON, with 64-bit integers as text."""
 
-from __future__ import annotations
-
 from typing import Any, Literal, cast
 
 from pydantic import BaseModel, Field

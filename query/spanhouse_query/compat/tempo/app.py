@@ -1,7 +1,5 @@
 """Adapter for HTTP requests to Tempo's API, and endpoints by which clients test the connection."""
 
-from __future__ import annotations
-
 from importlib.metadata import version
 from typing import ClassVar
 

@@ -1,7 +1,5 @@
 """Endpoints of Tempo's API that compute metrics from spans with TraceQL, over time or for the whole time range."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from itertools import count

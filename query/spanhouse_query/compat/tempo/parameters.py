@@ -1,7 +1,5 @@
 """Parameters of Tempo's API. Times are unix seconds, or in any other format that Spanhouse's own API accepts."""
 
-from __future__ import annotations
-
 import re
 from typing import Annotated, Any, Literal, Self
 

@@ -1,7 +1,5 @@
 """Endpoint of Tempo's API that searches for the most recent traces with spans that match a TraceQL query."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Mapping, Sequence

@@ -4,8 +4,6 @@ Arithmetic combines series with the same labels, and a series without labels wit
 Series without a counterpart are left out.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 

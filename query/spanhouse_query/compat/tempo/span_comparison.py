@@ -1,7 +1,5 @@
 """TraceQL's function `compare`, which counts the values of all attributes in selected spans and in all other spans."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -5,8 +5,6 @@ kind of histogram as latencies (docs/adr/0004). Quantiles and histograms leave o
 seconds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

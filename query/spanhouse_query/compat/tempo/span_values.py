@@ -1,7 +1,5 @@
 """SQL for the values that TraceQL groups by or returns, including those that are not in the row of a span."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from spanhouse_query.filters.ast import Attribute, Field

@@ -1,7 +1,5 @@
 """Endpoints of Tempo's API that list names and values of attributes, so that Grafana can complete queries."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

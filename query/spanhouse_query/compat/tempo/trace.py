@@ -1,7 +1,5 @@
 """Endpoints of Tempo's API that return a trace by its id, in OTLP."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import AsyncIterator, Sequence
 from typing import Any

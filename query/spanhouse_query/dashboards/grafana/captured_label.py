@@ -1,7 +1,5 @@
 """The label that the regular expression of a variable takes from strings such as `up{job="api"} 1`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Conversion of a Grafana dashboard in any of its file formats."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace

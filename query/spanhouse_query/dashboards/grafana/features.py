@@ -1,7 +1,5 @@
 """Options of Grafana's panels that have no equivalent."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from spanhouse_query.dashboards.grafana.gauges import field_defaults

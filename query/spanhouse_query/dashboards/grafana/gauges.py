@@ -1,7 +1,5 @@
 """The scale, thresholds and calculation of panels that show single numbers."""
 
-from __future__ import annotations
-
 import colorsys
 import re
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Maps that locate their values by country."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from spanhouse_query.dashboards.grafana.node import Node

@@ -1,7 +1,5 @@
 """The order and sizes of panels in the classic format."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 

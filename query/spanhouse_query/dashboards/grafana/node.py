@@ -1,7 +1,5 @@
 """Reading of JSON without a fixed schema."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from dataclasses import dataclass

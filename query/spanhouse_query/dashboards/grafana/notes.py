@@ -1,7 +1,5 @@
 """Notes on what a conversion leaves out or changes."""
 
-from __future__ import annotations
-
 from pydantic import ValidationError
 
 _MAX_SUBJECTS = 8

@@ -1,7 +1,5 @@
 """Conversion of one panel to the nearest panel of Spanhouse."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Version 2 of Grafana's format, which has elements and nested layouts. Its parts are translated to classic ones."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

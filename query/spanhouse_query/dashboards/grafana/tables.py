@@ -1,7 +1,5 @@
 """Headings and units of the columns of tables."""
 
-from __future__ import annotations
-
 from spanhouse_query.dashboards.grafana.node import Node
 
 

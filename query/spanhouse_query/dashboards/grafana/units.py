@@ -1,7 +1,5 @@
 """Grafana's identifiers of units."""
 
-from __future__ import annotations
-
 _IDENTIFIERS = {
     "": "none short sishort locale sci string",
     "%": "percent humidity",

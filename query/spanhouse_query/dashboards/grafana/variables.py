@@ -1,7 +1,5 @@
 """Variables, and references to them in queries and titles."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

@@ -1,7 +1,5 @@
 """Loading of the shipped dashboards. Each is a YAML file in this directory, in the format of `Dashboard`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import cache
 from importlib.resources import files

@@ -1,7 +1,5 @@
 """The circumstances of a suspect, in the order in which a summary names them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from spanhouse_runtime.units import MINUTE_NS

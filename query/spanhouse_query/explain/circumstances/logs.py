@@ -1,7 +1,5 @@
 """The patterns that a service logs more often than before, with or without a trace id."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """The restarts of a service, and its metrics that changed most."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """The changes of the requests that a service gets: their spread over its instances, and their sizes."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

@@ -4,8 +4,6 @@ The precedence of operators is that of Tempo. From loose to tight: && and || (al
 + and -, !, * / and %, a minus sign, ^.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Mapping
 from operator import add, eq, ge, gt, le, lt, mul, ne, sub, truediv

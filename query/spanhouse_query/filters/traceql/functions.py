@@ -1,7 +1,5 @@
 """Parser for the functions of TraceQL, such as `rate()`, their arguments, and the numbers to compare results with."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 

@@ -9,8 +9,6 @@ arithmetic = operand { ( "+" | "-" | "*" | "/" ) operand }
 operand    = "(" pipeline ")" | "(" arithmetic ")" | number
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from itertools import islice, pairwise, takewhile

@@ -1,7 +1,5 @@
 """Names of fields and attributes in TraceQL. Names without a dot, such as `duration`, are fields."""
 
-from __future__ import annotations
-
 import re
 
 from spanhouse_query.filter_error import FilterError

@@ -1,7 +1,5 @@
 """Classes for parsed TraceQL queries, which search for traces or compute metrics from their spans."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Literal
 

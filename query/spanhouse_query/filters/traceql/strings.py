@@ -1,7 +1,5 @@
 """Strings in TraceQL. They have the escapes of Go, as in Tempo, and those of JSON, as in the filter language."""
 
-from __future__ import annotations
-
 import codecs
 import json
 import re

@@ -1,7 +1,5 @@
 """The tool that groups spans or log records and measures each group."""
 
-from __future__ import annotations
-
 import re
 from typing import Literal
 

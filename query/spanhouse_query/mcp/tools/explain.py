@@ -1,7 +1,5 @@
 """The tool that names what changed, or what distinguishes some spans."""
 
-from __future__ import annotations
-
 from pydantic import Field
 
 from spanhouse_query.http_api.problems import invalid_parameter

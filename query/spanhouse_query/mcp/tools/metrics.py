@@ -1,7 +1,5 @@
 """The tool that evaluates PromQL."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """The tool that lists names, and corrections for names that do not exist."""
 
-from __future__ import annotations
-
 import re
 from typing import Literal
 

@@ -1,7 +1,5 @@
 """The spans of a trace as indented rows, in which repeated calls are folded."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """The tools that search traces, errors and logs."""
 
-from __future__ import annotations
-
 import re
 from typing import Literal
 

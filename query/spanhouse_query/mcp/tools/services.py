@@ -8,8 +8,6 @@ their JSON into a report: the main finding, a link to the web UI, and sections w
 The words in brackets are marks, with which the API judges a row. "Earlier" refers to the period that it compares with.
 """
 
-from __future__ import annotations
-
 from urllib.parse import quote as quote_path
 
 from spanhouse_storage import StoreError

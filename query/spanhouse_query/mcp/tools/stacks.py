@@ -1,7 +1,5 @@
 """The sampled stacks of a trace or a span, as a section of a report."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from spanhouse_runtime.units import MILLISECOND_NS

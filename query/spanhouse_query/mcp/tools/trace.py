@@ -1,7 +1,5 @@
 """The tool that shows a trace or one of its spans."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 from itertools import compress

@@ -1,7 +1,5 @@
 """The catalogue of a tenant's stored metrics, with the names that PromQL uses for them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass

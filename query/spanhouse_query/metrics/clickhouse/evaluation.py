@@ -3,8 +3,6 @@
 The choices are per-minute rollups, coarser rollups (tiers) and raw data points.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial

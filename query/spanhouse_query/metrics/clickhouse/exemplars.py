@@ -1,7 +1,5 @@
 """Reading of exemplars (single measurements with a link to a trace) from stored metric data points."""
 
-from __future__ import annotations
-
 from base64 import b64decode, b64encode
 from collections import defaultdict
 from collections.abc import Mapping, Sequence

@@ -4,8 +4,6 @@ A cached hour is valid until new data points arrive for the hour. Dashboards rep
 on a little each time, so only the new part of the range has to be read.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import groupby

@@ -1,7 +1,5 @@
 """PromQL label matchers, such as `job=~"api.*"`, applied as SQL conditions or to values in memory."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass, field

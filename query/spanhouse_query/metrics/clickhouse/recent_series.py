@@ -1,7 +1,5 @@
 """Ways to read the table `metric_series` without the series that have ended, which grow with the history."""
 
-from __future__ import annotations
-
 from spanhouse_runtime.units import HOUR_MS
 
 from spanhouse_query.metrics.clickhouse.tier_coverage import find_resolution

@@ -13,8 +13,6 @@ The result of the last two steps is cached. The key includes the ids, so a new s
 Series of different resources only have equal labels if one resource has replaced the other, see `identity`.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace

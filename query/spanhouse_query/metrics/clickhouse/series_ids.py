@@ -1,7 +1,5 @@
 """The IDs of the stored series that satisfy label matchers, cached until the series of their metrics change."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass
 from hashlib import blake2b

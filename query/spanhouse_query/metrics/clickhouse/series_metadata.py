@@ -1,7 +1,5 @@
 """The metric, attributes and labels of stored series by ID. They never change, so they are read once and cached."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any

@@ -1,7 +1,5 @@
 """The source from which PromQL queries read the received metrics of a tenant."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """The Prometheus metric `target_info`, which has the attributes of OpenTelemetry resources as labels."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Mapping, Sequence

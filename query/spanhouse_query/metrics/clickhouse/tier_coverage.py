@@ -7,8 +7,6 @@ query give the same result as data points, except that tiers ignore NaN.
 Points expire first, and then each tier before the next coarser one. `list_resolutions` says what remains of each time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from itertools import groupby

@@ -1,7 +1,5 @@
 """A source of PromQL series that combines received metrics with metrics computed from spans."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ These metrics count the same spans as Tempo's. So they only stand in for a conne
 for them by name, and matches no other metric.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from itertools import chain

@@ -4,8 +4,6 @@ A counter starts each day (UTC) at 0, and has a sample at the end of each minute
 over a window is not computed from the samples, so it is exact for whole minutes.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import numpy as np

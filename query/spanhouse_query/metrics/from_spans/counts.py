@@ -3,8 +3,6 @@
 The counts come from edges of the service map (the graph of calls between services) or from rollups of spans or logs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from functools import partial

@@ -6,8 +6,6 @@ ones follow the definitions of the pages, have the label `environment`, and cann
 and SLOs read these.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Literal

@@ -1,7 +1,5 @@
 """The labels of the metrics of calls, and the edges of the service map that a selector needs."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import replace

@@ -3,8 +3,6 @@
 They are traces from the edges of the service map, and slow spans.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Matchers on the ends of calls that also select a queue or database by its former name."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -3,8 +3,6 @@
 Histograms are left out: those of a day would fill most of the cache.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import numpy as np

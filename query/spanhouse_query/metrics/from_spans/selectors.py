@@ -1,7 +1,5 @@
 """PromQL selectors of computed metrics, as conditions for SQL and for the labels of series."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 import numpy as np

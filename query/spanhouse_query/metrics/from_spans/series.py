@@ -1,7 +1,5 @@
 """Evaluation of counters from spans as PromQL series of numbers, classic histograms or native histograms."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cache, partial

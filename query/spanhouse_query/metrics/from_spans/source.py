@@ -1,7 +1,5 @@
 """The source of PromQL series for metrics that are computed from calls, spans and log records."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field, replace

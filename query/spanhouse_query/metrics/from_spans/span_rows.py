@@ -1,7 +1,5 @@
 """Which rows of the rollups a metric of spans or requests counts, and where its labels come from."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass

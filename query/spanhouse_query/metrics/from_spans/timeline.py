@@ -5,8 +5,6 @@ evenly over their minute. The current minute ends at the end of the query if tha
 newest spans.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The search for resources that would merge: they send a series with the same labels at the same time."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from typing import Any

@@ -4,8 +4,6 @@ Evidence only grows, and is stored. So all processes choose the same labels. A l
 turns out to change at restarts, or if a better one turns out not to be random.
 """
 
-from __future__ import annotations
-
 import json
 import logging
 import re

@@ -4,8 +4,6 @@ They depend only on the resource, so all its metrics have the same ones. Resourc
 of sender are a *family*, for which the same attributes are labels.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import cached_property

@@ -4,8 +4,6 @@ A process examines the history once, so that labels do not depend on the range o
 examines the recent resources.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from spanhouse_query.metrics.identity.collisions import find_collisions

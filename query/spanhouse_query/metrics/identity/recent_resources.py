@@ -1,7 +1,5 @@
 """Whether new resources have arrived. Mostly then do the labels or services of series change."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from dataclasses import dataclass
 

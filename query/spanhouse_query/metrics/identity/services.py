@@ -1,7 +1,5 @@
 """The services of stored series, where they differ from the names that were stored with them."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from spanhouse_storage.service_names import (

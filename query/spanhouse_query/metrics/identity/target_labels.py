@@ -1,7 +1,5 @@
 """The Prometheus labels `job` and `instance`, derived from the attributes of an OpenTelemetry resource."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from spanhouse_query.store_access.check_spans import AGENT_SERVICE

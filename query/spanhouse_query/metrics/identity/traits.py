@@ -1,7 +1,5 @@
 """The signs that an attribute is an id that changes at a restart, and so would make a poor label."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from spanhouse_query.metrics.identity.collisions import PAIRS, SENDERS

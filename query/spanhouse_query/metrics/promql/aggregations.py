@@ -1,7 +1,5 @@
 """PromQL's aggregation operators, such as `sum by (…)`, `topk`, `quantile` and `count_values`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import TypeAlias, get_args

@@ -1,7 +1,5 @@
 """Checks that add Prometheus' warnings and notices about arguments and metric types to a query result."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Finds the errors that a PromQL expression has with any data, without reading series."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 import promql_parser as nodes

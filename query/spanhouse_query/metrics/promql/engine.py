@@ -1,7 +1,5 @@
 """Execution of PromQL queries in a worker thread, with a time limit."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import anyio

@@ -1,7 +1,5 @@
 """Errors of PromQL queries, with the HTTP status and error type that Prometheus uses."""
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal
 
 

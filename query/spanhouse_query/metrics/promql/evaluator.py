@@ -3,8 +3,6 @@
 Selectors are read from a source of series. Everything else is computed on matrices of series by time step.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from copy import copy
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Numbers, label sets and native histograms in the notation of Prometheus."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping, Sequence
 from typing import Any

@@ -3,8 +3,6 @@
 In `sum by (host_name) (rate(x[5m]))`, the selector has to return `host_name`, although it has no matcher for it.
 """
 
-from __future__ import annotations
-
 import json
 from functools import lru_cache
 from typing import Any, TypeAlias

@@ -1,7 +1,5 @@
 """Removal of the results that depend on missing calls. Operators such as `absent` and `or` would take them for none."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import numpy as np

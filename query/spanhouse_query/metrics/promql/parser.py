@@ -1,7 +1,5 @@
 """Parsing of PromQL expressions with the library promql-parser, and functions that read its syntax trees."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """The groups of regular expressions in RE2 syntax. ClickHouse checks the rest of the syntax and evaluates them."""
 
-from __future__ import annotations
-
 import re
 
 from spanhouse_query.metrics.promql.errors import BadExpression

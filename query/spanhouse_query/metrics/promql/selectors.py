@@ -1,7 +1,5 @@
 """Reading of the series that PromQL selectors match, from the worker thread that evaluates the query."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import TypeAlias
 

@@ -1,7 +1,5 @@
 """PromQL subqueries, which evaluate an expression at regular steps and use its values as a range vector."""
 
-from __future__ import annotations
-
 import numpy as np
 import promql_parser as nodes
 

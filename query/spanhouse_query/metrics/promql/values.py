@@ -1,7 +1,5 @@
 """The types of values that PromQL expressions have, which are scalars, strings and vectors."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TypeAlias
 

@@ -5,8 +5,6 @@ from its next read, and the caller returns when the function has ended. (anyio's
 own for each call. If that task is cancelled, the thread may wait forever.)
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The endpoint GET /api/v1/metrics/promql, which translates a metric query to PromQL, so that a rule can use it."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Collection, Iterator

@@ -1,7 +1,5 @@
 """The endpoints /api/v1/metrics/attributes and …/{key}/values, which list attributes of metric series."""
 
-from __future__ import annotations
-
 from typing import Any, Literal
 
 from pydantic import BaseModel, Field

@@ -1,7 +1,5 @@
 """The endpoint GET /api/v1/metrics, which lists the metrics of a tenant."""
 
-from __future__ import annotations
-
 import base64
 import binascii
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Evaluation of metric queries, which depends on the type of the metric and the requested aggregation."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """The parameter `group_by` of metric queries, which groups series by service and attributes."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from contextlib import suppress

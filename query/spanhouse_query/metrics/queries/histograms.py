@@ -7,8 +7,6 @@ A `Distribution` estimates a percentile from the merged buckets: it finds the bu
 With 10 measurements in (0, 100] and 10 in (100, 200], p75 is estimated as 150, and is certainly between 100 and 200.
 """
 
-from __future__ import annotations
-
 import math
 import sys
 from collections import Counter

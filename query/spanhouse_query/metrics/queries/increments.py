@@ -12,8 +12,6 @@ gaps, the increment is
 Of several points with the same time the greatest counts, as in rollups: it adds its difference to the others.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

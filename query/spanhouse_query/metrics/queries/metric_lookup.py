@@ -1,7 +1,5 @@
 """The search for the metric that a query names. Several metrics may share a name."""
 
-from __future__ import annotations
-
 import difflib
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

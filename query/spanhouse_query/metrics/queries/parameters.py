@@ -1,7 +1,5 @@
 """Request parameters that all metric queries have in common."""
 
-from __future__ import annotations
-
 import math
 from typing import Annotated, Any, Literal
 

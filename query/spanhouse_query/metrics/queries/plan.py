@@ -1,7 +1,5 @@
 """The parameters `aggregation` and `over_time` of metric queries, with values and defaults by metric type."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """The endpoint GET /api/v1/metrics/query, which returns one value for each group of series."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from pydantic import BaseModel, Field

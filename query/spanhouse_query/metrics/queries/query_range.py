@@ -1,7 +1,5 @@
 """The endpoint GET /api/v1/metrics/query_range, which returns a value for each group of series and time step."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from pydantic import BaseModel, Field

@@ -1,7 +1,5 @@
 """The form in which JSON responses contain metrics and numbers."""
 
-from __future__ import annotations
-
 import math
 from typing import Literal, TypeAlias
 

@@ -1,7 +1,5 @@
 """Selection of the stored series that a metric query reads, with the group of each series."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 from typing import Any

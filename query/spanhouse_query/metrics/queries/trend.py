@@ -1,7 +1,5 @@
 """The endpoint GET /api/v1/metrics/trend, which returns a trend line and a forecast for each group of series."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Aggregation of metric series by group, for matrices of series that arrive one after another."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 

@@ -4,8 +4,6 @@ Prometheus' API returns them beside the result, and Grafana shows them. The mess
 position in the expression, because the parser does not report the position.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar

@@ -1,7 +1,5 @@
 """Sums that stay accurate where large numbers cancel each other out."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from spanhouse_query.metrics.series.arrays import Bools, Floats, Integers

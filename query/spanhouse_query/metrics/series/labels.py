@@ -1,7 +1,5 @@
 """Label sets, which identify metric series. A label with an empty value is the same as no label."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import TypeAlias

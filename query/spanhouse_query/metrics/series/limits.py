@@ -1,7 +1,5 @@
 """Limits on how many samples one query may read and how many values it may hold."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from spanhouse_query.store_access.compute_budget import ComputationTooLarge

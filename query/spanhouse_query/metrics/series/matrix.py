@@ -1,7 +1,5 @@
 """The matrix of values by series and time step, in which PromQL evaluations return their results."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 

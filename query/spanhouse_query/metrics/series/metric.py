@@ -1,7 +1,5 @@
 """The identity of OpenTelemetry metrics, and the entries of metrics in a catalogue."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Literal, TypeAlias

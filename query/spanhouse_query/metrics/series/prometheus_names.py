@@ -4,8 +4,6 @@ The names follow OpenTelemetry's specification "Prometheus and OpenMetrics Compa
 does by default (translation strategy UnderscoreEscapingWithSuffixes).
 """
 
-from __future__ import annotations
-
 import re
 
 from spanhouse_storage.metric_units import UNTRANSLATED

@@ -3,8 +3,6 @@
 The quantile is -Inf for q < 0 and +Inf for q > 1.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from spanhouse_query.metrics.series.arrays import Bools, Floats, Integers

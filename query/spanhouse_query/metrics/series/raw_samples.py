@@ -1,7 +1,5 @@
 """Division of samples by series, for PromQL range selectors that are used without a function."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Changes to the labels of metric series, and merging of series whose labels become equal."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -4,8 +4,6 @@ Suppose that only totals by hour remain, and a query asks for `increase(orders[5
 that window. So the function is evaluated over the hour from 14:00 to 15:00, and the result is scaled to five minutes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 

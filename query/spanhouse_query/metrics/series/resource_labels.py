@@ -4,8 +4,6 @@ A series only has such a label if its selector has a matcher for it. So other qu
 Prometheus that promotes no attributes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """Samples of many metric series in flat arrays, and the time windows to which the samples belong."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -1,7 +1,5 @@
 """PromQL selectors, which are conditions on the labels of series."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Literal, TypeAlias
 

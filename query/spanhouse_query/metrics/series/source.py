@@ -3,8 +3,6 @@
 With this interface, PromQL evaluates series without knowing where the samples are stored.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass, field, replace

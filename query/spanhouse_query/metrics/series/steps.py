@@ -1,7 +1,5 @@
 """The timestamps at which a PromQL expression is evaluated."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

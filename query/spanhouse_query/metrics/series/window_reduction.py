@@ -3,8 +3,6 @@
 Results are exactly as if each window was computed by itself.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

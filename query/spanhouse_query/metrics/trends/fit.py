@@ -4,8 +4,6 @@ Confidence intervals take into account that consecutive residuals are correlated
 correlation r, (1 + r) / (1 - r) points count as one independent point.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """The moving average of values over time."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from spanhouse_query.metrics.series.arrays import Floats

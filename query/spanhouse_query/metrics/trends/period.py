@@ -5,8 +5,6 @@ stronger (a first-order autoregressive background). The autocorrelation shows af
 repeats, even if it is not a sinusoid and most of its power is in harmonics.
 """
 
-from __future__ import annotations
-
 import math
 
 import numpy as np

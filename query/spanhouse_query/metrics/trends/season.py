@@ -5,8 +5,6 @@ variable for each phase. By the Frisch-Waugh-Lovell theorem, the slope is the re
 after both have been reduced by the mean of their phase.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Quantiles of Student's t-distribution, for confidence intervals from few points."""
 
-from __future__ import annotations
-
 import math
 from statistics import NormalDist
 

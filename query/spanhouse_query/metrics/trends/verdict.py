@@ -1,7 +1,5 @@
 """Verdicts on whether a metric goes up, goes down or is stable."""
 
-from __future__ import annotations
-
 import math
 from typing import Literal, TypeAlias
 

@@ -3,8 +3,6 @@
 Rollups of hours can only be read in whole days. So a day is read when it is first needed, and for all services.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import NamedTuple
 

@@ -11,8 +11,6 @@ them failed, so 4 failures are expected:
 By chance, the square root of a count varies by 0.5, however large the count is. Times are unix seconds.
 """
 
-from __future__ import annotations
-
 from spanhouse_runtime.units import MINUTE_S, SECOND_NS
 
 from spanhouse_query.http_api.endpoint import RequestContext

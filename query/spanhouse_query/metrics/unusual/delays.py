@@ -1,7 +1,5 @@
 """How late the spans of each service usually arrive, as they do behind tail sampling. Times are seconds."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Measures that judge each step from the store, without a watch that learns from minute to minute."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """Rows of earlier days and weeks, which are read once and then cached. Times are unix seconds."""
 
-from __future__ import annotations
-
 from spanhouse_runtime.units import DAY_S, HOUR_S
 
 from spanhouse_query.http_api.endpoint import RequestContext

@@ -4,8 +4,6 @@ Each test has a cumulative sum (CUSUM), which adds the evidence of each minute a
 begins when a sum reaches 1. A large change needs few minutes for that, and a small or rare one takes longer.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, fields
 from typing import Self
 

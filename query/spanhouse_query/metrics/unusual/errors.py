@@ -1,7 +1,5 @@
 """Measures of the share of requests or calls that fail."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Services that fail most requests of their last minute. No working service does, so this needs no history."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import numpy as np

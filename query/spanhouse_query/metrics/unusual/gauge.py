@@ -1,7 +1,5 @@
 """The gauge `spanhouse_service_unusual`, which has a value while requests or calls are worse than in their past."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field

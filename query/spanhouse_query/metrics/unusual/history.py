@@ -1,7 +1,5 @@
 """The usual totals of series for an hour, from the hours before it. Times are unix seconds."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

@@ -1,7 +1,5 @@
 """When the history of each series begins after an upgrade (services/recounts.py). Times are unix seconds."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Whether spans were added to the past, so that what was learned from it is outdated. Times are unix seconds."""
 
-from __future__ import annotations
-
 from spanhouse_runtime.units import DAY_S, SECOND_MS, SECOND_NS
 
 from spanhouse_query.metrics.unusual.delays import MAX_DELAY

@@ -1,7 +1,5 @@
 """Measures of how long requests take, or messages wait. Logarithms are binary, and of milliseconds."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass, replace
 from typing import ClassVar, NamedTuple

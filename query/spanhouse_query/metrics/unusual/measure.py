@@ -1,7 +1,5 @@
 """What all measures have in common: totals that add up over minutes, and tests that weigh them as evidence."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from dataclasses import dataclass
 from typing import ClassVar, Literal, NamedTuple

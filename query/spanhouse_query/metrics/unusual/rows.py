@@ -1,7 +1,5 @@
 """Totals of requests and calls for each minute or hour. Times are unix seconds."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Container, Mapping, Sequence
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """Reads the minutes for a watch, and continues where the last evaluation has stopped. Times are unix seconds."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """The numbers of the series of a measure, and where the history of each begins. Times are unix seconds."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 

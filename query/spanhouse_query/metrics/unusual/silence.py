@@ -12,8 +12,6 @@ saving time moves the working day. Without a week, yesterday stands in, but only
 Times are unix seconds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from statistics import median_low
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Measures of work that is no longer done: requests that stay away, and messages that nobody receives."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The comparison of all series of a measure with their past, one minute after the other. Times are unix seconds."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Sequence
 from copy import copy

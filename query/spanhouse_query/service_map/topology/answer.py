@@ -1,7 +1,5 @@
 """Response models of the topology."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from pydantic import BaseModel, Field

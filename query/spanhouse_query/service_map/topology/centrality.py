@@ -4,8 +4,6 @@ The results are those of networkx, which needs one to two seconds for a thousand
 breadth-first search handles many start nodes at once.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

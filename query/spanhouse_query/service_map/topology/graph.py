@@ -6,8 +6,6 @@ random seeds are fixed, so the same calls have the same results.
 The functions import networkx themselves: it takes a tenth of a second and 15 MiB, and most processes do not need it.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass

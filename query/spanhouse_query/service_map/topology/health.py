@@ -7,8 +7,6 @@ main figures: the share of healthy peers, and the connectivity, which is the sha
 The manual has these rules in docs/reference/service-map.md and docs/reference/health.md.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Links between service instances: which instance called which in two time ranges, and whether calls still succeed."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Detection of partitions: service instances that called each other before, and still run, but no longer do so."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterable, Sequence
 

@@ -1,7 +1,5 @@
 """Queries for service instances that sent spans in two time ranges, and for the calls between them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 It depends only on the stored spans and on the time that it describes. `topology.reports` adds reported values.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Literal

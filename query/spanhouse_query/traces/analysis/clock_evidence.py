@@ -4,8 +4,6 @@ A span that starts too early is evidence of a wrong clock. A span that starts la
 caller received its response.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from typing import NamedTuple

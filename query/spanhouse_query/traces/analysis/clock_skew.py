@@ -5,8 +5,6 @@ Each call limits the offset between two clocks, see `clock_evidence`. If the com
 calls. If there is no common range, nothing is shifted.
 """
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Endpoint that compares a trace with another one, or with recent traces of the same operation."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from itertools import accumulate

@@ -6,8 +6,6 @@ on the path only while none of its children runs. Nobody waits for what a child 
 web page computes the same path; docs/reference/critical-path-vectors.json tests both.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple

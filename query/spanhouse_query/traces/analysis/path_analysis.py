@@ -1,7 +1,5 @@
 """Endpoint that finds the services and operations that determine the duration of traces."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence
 

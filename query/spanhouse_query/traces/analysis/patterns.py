@@ -3,8 +3,6 @@
 docs/reference/results.md defines these patterns for users.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise

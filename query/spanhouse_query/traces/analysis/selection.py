@@ -1,7 +1,5 @@
 """Endpoint that finds attributes in which selected spans differ from all other spans."""
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from dataclasses import dataclass

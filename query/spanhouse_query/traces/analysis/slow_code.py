@@ -1,7 +1,5 @@
 """Endpoint that adds up the sampled stacks of the latest slow spans."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from typing import Any

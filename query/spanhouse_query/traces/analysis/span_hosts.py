@@ -1,7 +1,5 @@
 """Names, ids and addresses of the machines on which spans ran. Spans that have one in common have one clock."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any

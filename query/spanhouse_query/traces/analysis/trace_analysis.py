@@ -1,7 +1,5 @@
 """Endpoint that explains the duration and the failures of one trace."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import Any, Literal
 

@@ -1,7 +1,5 @@
 """The spans of a trace as a tree, with the fields that its analysis needs."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace

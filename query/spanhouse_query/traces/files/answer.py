@@ -1,7 +1,5 @@
 """The traces of a file: a list of all, and everything that the web UI shows of one."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Whether a span in a file fails by its attributes. Stored spans get this mark from native/src/traces/outcome.rs."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

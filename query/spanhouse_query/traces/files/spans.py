@@ -1,7 +1,5 @@
 """Conversion of OTLP to the form of stored spans, so that files share the code that merges and encodes these."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from collections.abc import Iterable
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """The tree that the analysis needs, built from complete spans instead of queries."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from spanhouse_query.filters.literals import KINDS, STATUSES

@@ -1,7 +1,5 @@
 """What all checks of a filter share: probes for a single row, limits, and the hints of the response."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Hints about attributes that no row has: `levle:error` gets the suggestion `level:error`."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from itertools import islice

@@ -1,7 +1,5 @@
 """Hints about text that was probably meant otherwise: `"conn*"` gets `conn*`, and `a | b` gets `a or b`."""
 
-from __future__ import annotations
-
 import re
 from itertools import islice
 

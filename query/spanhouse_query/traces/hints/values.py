@@ -1,7 +1,5 @@
 """Hints about values that cannot match: `service:acess` gets `service:access`, and `took > 1` gets `took > 1s`."""
 
-from __future__ import annotations
-
 import json
 
 from spanhouse_query.filters import LOG, SPAN

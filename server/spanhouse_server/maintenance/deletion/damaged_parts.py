@@ -1,7 +1,5 @@
 """Damaged parts in a deletion. They cannot be searched, so any of them may have the selected data."""
 
-from __future__ import annotations
-
 from spanhouse_query.http_api.problems import conflict
 from spanhouse_storage import Store
 from spanhouse_storage.damage.parts import Damage

@@ -1,7 +1,5 @@
 """Translation of one filter to conditions on spans, log records, and the rows that repeat their text."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Set
 from contextlib import suppress
 from dataclasses import replace

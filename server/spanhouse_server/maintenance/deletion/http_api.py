@@ -1,7 +1,5 @@
 """The endpoints that show and delete a selection. It travels in the body, which no log and no trace records."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import AsyncIterator

@@ -1,7 +1,5 @@
 """Filters on the items of an OTLP request. SQL cannot do this for quarantined requests, which ClickHouse refuses."""
 
-from __future__ import annotations
-
 import json
 import operator
 import re

@@ -1,7 +1,5 @@
 """Deletion from quarantined files. Their other items and requests stay."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from contextlib import suppress

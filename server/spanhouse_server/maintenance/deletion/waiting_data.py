@@ -1,7 +1,5 @@
 """Data in write-ahead logs. It is stored before a deletion, because a segment must never change."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 

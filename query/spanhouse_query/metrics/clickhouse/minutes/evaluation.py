@@ -1,7 +1,5 @@
 """Evaluation of `rate` and `increase` from per-minute rollups, and the check whether a query can use them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """The minutes of each hour that a query reads from per-minute rollups."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

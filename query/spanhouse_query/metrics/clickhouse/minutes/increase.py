@@ -3,8 +3,6 @@
 The results are the same as from raw data points.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Reading of per-minute rollups of counters, as matrices with a row for each series and a column for each minute."""
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence

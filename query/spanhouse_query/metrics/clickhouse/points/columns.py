@@ -1,7 +1,5 @@
 """Reading of metric data points as numpy columns, without a Python object for each value."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import chain

@@ -9,8 +9,6 @@ The functions are optional: older versions lack some of them and their setting, 
 features. Python then computes all series.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

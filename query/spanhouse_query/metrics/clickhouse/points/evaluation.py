@@ -1,7 +1,5 @@
 """PromQL range functions over raw data points, computed by ClickHouse where possible and otherwise with numpy."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 

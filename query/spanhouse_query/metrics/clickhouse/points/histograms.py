@@ -1,7 +1,5 @@
 """Reading of OpenTelemetry's exponential histograms as native histograms of Prometheus."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

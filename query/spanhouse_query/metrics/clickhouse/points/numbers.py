@@ -1,7 +1,5 @@
 """Reading of numeric samples from metric data points, such as values, histogram buckets and summary quantiles."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

@@ -4,8 +4,6 @@ Rollups of histograms keep only the data points between which `rate` and `increa
 their rows are read like raw data points.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from spanhouse_query.metrics.clickhouse.tier_coverage import TierSlice

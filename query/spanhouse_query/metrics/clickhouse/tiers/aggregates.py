@@ -3,8 +3,6 @@
 A rollup row aggregates many samples. Where no rollup exists, each raw data point is its own aggregate.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 

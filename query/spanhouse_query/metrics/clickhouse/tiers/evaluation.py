@@ -1,7 +1,5 @@
 """Evaluation of PromQL range functions from rollups, which hold aggregates and quantile sketches."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from spanhouse_query.metrics.clickhouse.tier_coverage import TierSlice

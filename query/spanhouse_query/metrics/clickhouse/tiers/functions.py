@@ -1,7 +1,5 @@
 """PromQL range functions computed from aggregates of samples, with the same results as from the samples."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import TypeAlias

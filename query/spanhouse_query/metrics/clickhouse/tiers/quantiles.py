@@ -4,8 +4,6 @@ A sketch counts samples in buckets of 1/32 octave. One value represents all samp
 each sample by at most 1.1 %, and is not beyond the smallest and the largest sample of the rollup's window.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Reading of a time range in parts, from rollups where they exist and from raw data points elsewhere."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 

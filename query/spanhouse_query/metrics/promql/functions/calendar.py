@@ -1,7 +1,5 @@
 """PromQL functions of time and date, such as `time`, `timestamp`, `hour` and `day_of_month`. All use UTC."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 
 import numpy as np

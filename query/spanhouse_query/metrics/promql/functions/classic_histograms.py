@@ -3,8 +3,6 @@
 A classic histogram consists of series with cumulative counts, whose upper bounds are in the label `le`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

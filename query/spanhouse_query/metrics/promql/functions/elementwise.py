@@ -1,7 +1,5 @@
 """PromQL functions of single numbers, such as `abs`, `round`, `clamp`, logarithms and trigonometry."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 

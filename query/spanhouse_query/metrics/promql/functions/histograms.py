@@ -1,7 +1,5 @@
 """PromQL's `histogram_…` functions, for classic histograms (series with the label `le`) and native ones."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 
 import numpy as np

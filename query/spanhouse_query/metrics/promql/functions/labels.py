@@ -1,7 +1,5 @@
 """The PromQL functions `label_replace` and `label_join`, which set labels of series."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 

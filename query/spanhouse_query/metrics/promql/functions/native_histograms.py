@@ -1,7 +1,5 @@
 """Quantiles, fractions and variances of native histograms, computed for all series and time steps at once."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -1,7 +1,5 @@
 """PromQL functions of range vectors, such as `rate`. The package `series.range_functions` computes their values."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """The table of PromQL functions by name."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from spanhouse_query.metrics.promql.evaluator import Function

@@ -1,7 +1,5 @@
 """PromQL functions of whole vectors, such as `scalar`, `vector`, `absent` and `sort`."""
 
-from __future__ import annotations
-
 import math
 from typing import Any
 

@@ -1,7 +1,5 @@
 """PromQL's binary operators for all types of operands, with set operators and the `fill` modifiers."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Arithmetic and comparison of two matrices of series whose rows belong together."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any, TypeAlias
 

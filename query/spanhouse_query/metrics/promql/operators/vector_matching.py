@@ -1,7 +1,5 @@
 """PromQL's vector matching, which finds pairs of series and applies a binary operator to each pair."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Literal, TypeAlias

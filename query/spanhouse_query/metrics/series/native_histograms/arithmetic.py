@@ -5,8 +5,6 @@ scale that is lower by d, bucket i becomes i >> d. The zero bucket becomes as wi
 the end of a bucket that it would otherwise cut.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

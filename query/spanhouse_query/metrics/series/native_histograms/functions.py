@@ -1,7 +1,5 @@
 """PromQL range functions of native histograms, computed for all series and time steps at once."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import TypeAlias

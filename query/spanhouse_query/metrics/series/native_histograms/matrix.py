@@ -4,8 +4,6 @@ So numpy works on all histograms at once. Bucket `index` holds the magnitudes in
 base = 2^(2^-scale), as in OpenTelemetry's data model.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """PromQL's `…_over_time` functions and `changes`, which reduce the samples in a time window to one number."""
 
-from __future__ import annotations
-
 from typing import TypeAlias
 
 import numpy as np

@@ -1,7 +1,5 @@
 """PromQL's `rate`, `increase`, `delta` and related functions, with extrapolation to the ends of the time window."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The PromQL functions `deriv`, `predict_linear` and `double_exponential_smoothing`."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from spanhouse_query.metrics.series.arrays import Bools, Floats

@@ -1,7 +1,5 @@
 """The table of PromQL range functions by name."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import TypeAlias

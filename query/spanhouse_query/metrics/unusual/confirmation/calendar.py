@@ -12,8 +12,6 @@ Each earlier day has a vote, unless it cannot be compared. On a Tuesday at 17:00
 So the days of the week, time zones and holidays need no calendar. Times are unix seconds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from typing import NamedTuple
 

@@ -9,8 +9,6 @@ An excuse only delays the beginning. From minute 4 on, none is tried until the v
 does not end just because its witness has become silent too.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from functools import partial

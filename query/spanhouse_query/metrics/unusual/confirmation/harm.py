@@ -1,7 +1,5 @@
 """Changes that look like faults, but harm nobody. Times are unix seconds."""
 
-from __future__ import annotations
-
 import anyio
 import numpy as np
 from spanhouse_runtime.units import MINUTE_S, SECOND_NS

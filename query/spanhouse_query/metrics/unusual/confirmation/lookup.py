@@ -1,7 +1,5 @@
 """An unusual value, and the rows with which it is checked. Times are unix seconds."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass, field

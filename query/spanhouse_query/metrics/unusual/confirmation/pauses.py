@@ -1,7 +1,5 @@
 """Whether a service that has lost its requests does so regularly: each evening, or whenever nobody needs it."""
 
-from __future__ import annotations
-
 from functools import partial
 from itertools import pairwise
 from statistics import median

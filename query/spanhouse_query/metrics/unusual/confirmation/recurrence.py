@@ -8,8 +8,6 @@ Durations are also usual if they are like those of that hour itself. The last tw
 day, as a weekend with only bots is.
 """
 
-from __future__ import annotations
-
 import math
 from functools import partial
 from typing import NamedTuple

@@ -10,8 +10,6 @@
 Only minutes that are close together are compared. A crawler can stay for hours, in which the usual traffic changes.
 """
 
-from __future__ import annotations
-
 import math
 from typing import NamedTuple
 

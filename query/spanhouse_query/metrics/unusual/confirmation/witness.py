@@ -11,8 +11,6 @@
 Previews are removed all the time, so their silence is no fault. Times are unix seconds.
 """
 
-from __future__ import annotations
-
 import re
 
 from spanhouse_runtime.units import DAY_S, HOUR_S, MINUTE_S

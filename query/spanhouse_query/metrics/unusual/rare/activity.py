@@ -1,7 +1,5 @@
 """The rows of some requests in rollups, which are kept between rounds. Times are unix seconds."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from functools import partial

@@ -1,7 +1,5 @@
 """Whether the failures of a route share an exception that its service has not had. Times are unix seconds."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from typing import Any

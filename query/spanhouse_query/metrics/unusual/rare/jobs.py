@@ -1,7 +1,5 @@
 """Regular jobs that miss some runs, and rare jobs that fail. Times are unix seconds."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import islice

@@ -7,8 +7,6 @@ as the retries of one client do. Only then are spans read. If the failures share
 ends when the latest requests hardly fail.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 

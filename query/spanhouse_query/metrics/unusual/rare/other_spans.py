@@ -1,7 +1,5 @@
 """What other spans say about a silent job: that no telemetry arrives, or that a run is under way."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from typing import Any, NamedTuple
 

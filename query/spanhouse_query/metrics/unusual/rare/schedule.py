@@ -1,7 +1,5 @@
 """When a job runs, learned from its earlier runs. Times are unix seconds."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
