@@ -49,8 +49,10 @@ lint: $(TOOLS) ## Check style, formatting, import directions, YAML, workflows an
 	cd native && PYO3_PYTHON="$(abspath $(BIN))/python" cargo clippy --quiet --locked -- -D warnings
 
 .PHONY: types
+# With the stubs of numpy 2.6, mypy takes over eight minutes, and infers wrong types of arrays.
 types: $(TOOLS) ## Check the types of the Python code with mypy --strict
-	$(BIN)/mypy --strict
+	@$(PIP_INSTALL) --quiet --target $(VENV)/stubs numpy==2.5.5
+	PYTHONPATH=$(VENV)/stubs $(BIN)/mypy --strict
 
 .PHONY: check
 check: test-deploy types lint page docs pins ## Run the static checks of CI: test-deploy, types, lint, page, docs and pins

@@ -2,16 +2,16 @@
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import ClassVar, Literal, TypeAlias
+from typing import ClassVar, Literal
 
 import xxhash
 
 from spanhouse_alerting.record import Record
 
-Labels: TypeAlias = Mapping[str, str]
-Severity: TypeAlias = Literal["info", "warning", "error", "critical"]
-AlertState: TypeAlias = Literal["pending", "firing", "resolved"]
-Resolution: TypeAlias = Literal[
+type Labels = Mapping[str, str]
+type Severity = Literal["info", "warning", "error", "critical"]
+type AlertState = Literal["pending", "firing", "resolved"]
+type Resolution = Literal[
     "recovered",
     "no data",
     "rule deleted",

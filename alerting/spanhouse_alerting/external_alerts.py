@@ -20,7 +20,7 @@ from spanhouse_alerting.state import TenantState
 
 _EXTENSION = 5 * 60_000
 
-AlertCensor = Callable[[str, Labels, Labels, str], tuple[Labels, Labels, str]]
+type AlertCensor = Callable[[str, Labels, Labels, str], tuple[Labels, Labels, str]]
 """Applies the privacy rules of a tenant to the labels, the annotations and the generator URL of an alert."""
 
 

@@ -6,15 +6,15 @@ Agents, SDKs and the Collector use the names of OpenTelemetry. The node exporter
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from spanhouse_query.interface.metric_sources import AGENT_JOB
 
-Meaning: TypeAlias = Literal[
+type Meaning = Literal[
     "cpu_busy", "cpu_total", "memory_free", "memory_total", "disk_free", "disk_total", "disk_read_only",
     "inodes_free", "inodes_total", "process_memory", "memory_used", "memory_share", "memory_limit", "memory_available",
 ]  # fmt: skip
-Naming: TypeAlias = Literal["opentelemetry", "prometheus"]
+type Naming = Literal["opentelemetry", "prometheus"]
 
 
 @dataclass(frozen=True, slots=True)

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass
-from typing import Annotated, Literal, TypeAlias, cast
+from typing import Annotated, Literal, cast
 
 from pydantic import BeforeValidator, PlainSerializer
 from spanhouse_runtime.regex import compile_regex, matches_whole
@@ -11,7 +11,7 @@ from spanhouse_storage.regex_routes import simplify_request_name
 
 from spanhouse_alerting.alert import Labels, RenamedLabels
 
-Operator: TypeAlias = Literal["=", "!=", "=~", "!~"]
+type Operator = Literal["=", "!=", "=~", "!~"]
 
 _NAME = re.compile(r"""[^\s{}!=~,\\"'`]+""")
 _QUOTED = re.compile(r'"(?:[^"\\]|\\.)*+"', re.DOTALL)

@@ -1,19 +1,17 @@
 """Notifications and the attempts to deliver them."""
 
 from dataclasses import dataclass, field
-from typing import ClassVar, Literal, NamedTuple, TypeAlias
+from typing import ClassVar, Literal, NamedTuple
 
 from spanhouse_alerting.alert import ENDINGS, Alert, Labels, last_resolution
 from spanhouse_alerting.record import Record
 from spanhouse_alerting.report import Report
 
-Reason: TypeAlias = Literal[
-    "changed", "resolved", "past", "repeated", "escalated", "flapping", "test", "failure", "report"
-]
+type Reason = Literal["changed", "resolved", "past", "repeated", "escalated", "flapping", "test", "failure", "report"]
 """resolved: all updates are resolved alerts, so integrations without `send_resolved` do not get it, even if other
 alerts still fire. past: alerts fired and resolved before the receiver was notified, so all integrations get it.
 report: it has a report and one resolved alert. All integrations get it."""
-Outcome: TypeAlias = Literal["due", "delivered", "failed", "superseded", "skipped"]
+type Outcome = Literal["due", "delivered", "failed", "superseded", "skipped"]
 """skipped: this member of a group need not send it, usually because another one has."""
 
 # The values of `alertmanager_reason`.

@@ -1,14 +1,14 @@
 """The content of a weekly report and its schedule, as alerting stores them. The package of monitors creates both."""
 
 from dataclasses import dataclass
-from typing import ClassVar, Literal, TypeAlias
+from typing import ClassVar, Literal
 
 from pydantic import BaseModel, Field
 
 from spanhouse_alerting.record import NamedRecord
 
-Weekday: TypeAlias = Literal["monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"]
-EntryState: TypeAlias = Literal["failing", "warning", "unknown", "ok", "info"]
+type Weekday = Literal["monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"]
+type EntryState = Literal["failing", "warning", "unknown", "ok", "info"]
 
 
 class ReportEntry(BaseModel, defer_build=True):

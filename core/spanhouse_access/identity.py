@@ -1,13 +1,13 @@
 """Who sends a request."""
 
 from dataclasses import dataclass, field
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from spanhouse_storage.tenant import DEFAULT_TENANT
 
 from spanhouse_access.roles import Grants
 
-Method: TypeAlias = Literal["password", "provider", "token", "proxy", "certificate", "owner", "local", "anonymous"]
+type Method = Literal["password", "provider", "token", "proxy", "certificate", "owner", "local", "anonymous"]
 """How a client was identified. owner: by its access to the data directory or to the store."""
 
 OWNER_GRANTS = Grants.parse(["admin"])

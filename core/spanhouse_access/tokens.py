@@ -7,7 +7,7 @@ import secrets
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, fields, replace
 from functools import partial
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal
 
 from anyio import to_thread
 from spanhouse_storage import QueryPool, Store
@@ -16,7 +16,7 @@ from spanhouse_storage.rows import insert_rows, select_rows
 
 from spanhouse_access.roles import Grants
 
-Kind: TypeAlias = Literal["api", "session", "provider_session", "invitation", "enrolment", "agent"]
+type Kind = Literal["api", "session", "provider_session", "invitation", "enrolment", "agent"]
 
 NEVER = 4_000_000_000_000
 """The expiry of tokens that do not expire."""

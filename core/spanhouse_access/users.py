@@ -5,7 +5,7 @@ import unicodedata
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal
 
 from spanhouse_storage import QueryPool, Store
 from spanhouse_storage.damage.server_parts import select_intact_rows
@@ -14,7 +14,7 @@ from spanhouse_storage.rows import insert_rows, select_rows
 from spanhouse_access.errors import InvalidValue
 from spanhouse_access.roles import Grants
 
-State: TypeAlias = Literal["active", "disabled", "deleted"]
+type State = Literal["active", "disabled", "deleted"]
 
 _NAME = re.compile(r"\w[\w.@+'\u2019#\\ -]{0,253}")
 _USERS = """

@@ -16,8 +16,8 @@ from spanhouse_calls.groups import Integers, group_rows
 from spanhouse_calls.sketches import Sketches
 from spanhouse_calls.spans import NODE_TYPES
 
-NodeType = Literal["service", "database", "messaging", "external", "user"]
-Connection = Literal["rpc", "messaging", "database", "external", "internal"]
+type NodeType = Literal["service", "database", "messaging", "external", "user"]
+type Connection = Literal["rpc", "messaging", "database", "external", "internal"]
 
 LATENCIES = ("client_ns", "server_ns", "gap_ns")
 COUNTS = (

@@ -3,7 +3,7 @@
 import numpy as np
 from numpy.typing import NDArray
 
-Integers = NDArray[np.int64]
+type Integers = NDArray[np.int64]
 
 # A table with this many entries for each row is still faster than sorting the rows.
 _ENTRIES_PER_ROW = 8

@@ -23,7 +23,7 @@ from spanhouse_calls.matching import MatchedCalls, MatchedEdges, Matching
 from spanhouse_calls.reading import SegmentSpans, SpanReader
 from spanhouse_calls.spans import NO_SPANS, CallSpans, connect_keys
 
-Keys = NDArray[np.uint64]
+type Keys = NDArray[np.uint64]
 
 
 @dataclass(frozen=True, slots=True)

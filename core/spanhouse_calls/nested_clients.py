@@ -28,7 +28,7 @@ from spanhouse_calls.spans import (
     pair,
 )
 
-ReadCallees = Callable[[Unmatched, int], Awaitable[CallSpans]]
+type ReadCallees = Callable[[Unmatched, int], Awaitable[CallSpans]]
 """Reads the callees and links of some spans, which may be a number of calls below the part that is matched."""
 
 MAX_LEVELS = 16

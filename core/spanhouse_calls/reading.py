@@ -43,12 +43,12 @@ from spanhouse_calls.regions import Region, array_sql
 from spanhouse_calls.roles import has_links, spans_in_roles
 from spanhouse_calls.spans import NO_SPANS, CallSpans, Side, clock_skew
 
-Read = Callable[[str, Mapping[str, Any]], Awaitable[bytes]]
+type Read = Callable[[str, Mapping[str, Any]], Awaitable[bytes]]
 """Runs a statement with bound parameters and returns its answer in the format `Native`."""
 READ_SETTINGS = {"preferred_block_size_bytes": 16 << 20}
 """Settings for these statements. With the default of 1 MB, a minute of spans has many blocks and costs a fifth more."""
 
-Keys = NDArray[np.uint64]
+type Keys = NDArray[np.uint64]
 _NO_LIMIT = 1 << 62
 _BUSY_MINUTE_SPANS = 20_000
 

@@ -25,8 +25,8 @@ from spanhouse_calls.groups import is_among
 from spanhouse_calls.qualified_names import number_destinations
 from spanhouse_calls.spans import MESSAGING, CallSpans, KeyIndex, Kind, Operation, Pairs, Side, clock_skew
 
-Keys = NDArray[np.uint64]
-Times = NDArray[np.int64]
+type Keys = NDArray[np.uint64]
+type Times = NDArray[np.int64]
 
 _ANY_QUEUE = np.uint32(0xFFFFFFFF)
 

@@ -12,8 +12,8 @@ from spanhouse_runtime.units import DAY_S, MINUTE_S
 from spanhouse_storage.columns import Columns, Flags, Table
 from spanhouse_storage.span_columns import LONG_DURATIONS
 
-Minutes = NDArray[np.int64]
-ReadColumns = Callable[[str, Mapping[str, Any]], Awaitable[Columns]]
+type Minutes = NDArray[np.int64]
+type ReadColumns = Callable[[str, Mapping[str, Any]], Awaitable[Columns]]
 """Runs a statement with bound parameters. It adds the parameter `tenant`."""
 
 NO_MINUTES: Minutes = np.zeros(0, np.int64)

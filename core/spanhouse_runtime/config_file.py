@@ -5,7 +5,7 @@ from abc import abstractmethod
 from collections.abc import Iterable, Sequence
 from difflib import get_close_matches
 from pathlib import Path
-from typing import Annotated, Any, Self, TypeAlias, cast, get_args, get_origin
+from typing import Annotated, Any, Self, cast, get_args, get_origin
 
 import yaml
 from pydantic import (
@@ -23,6 +23,7 @@ from pydantic_core import ErrorDetails, InitErrorDetails
 
 from spanhouse_runtime.durations import parse_duration_ms
 from spanhouse_runtime.invisible_characters import InvisibleCharacters
+from spanhouse_runtime.type_aliases import resolve
 
 _LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 _UNITS = {"y": 31_536_000_000, "w": 604_800_000, "d": 86_400_000, "h": 3_600_000, "m": 60_000, "s": 1000, "ms": 1}
@@ -89,15 +90,16 @@ class CombinedDocuments(Section):
 
 
 def _is_list_of_texts(annotation: object) -> bool:
+    annotation = resolve(annotation)
     if get_origin(annotation) is not tuple:
         return type(None) in get_args(annotation) and _is_list_of_texts(get_args(annotation)[0])
-    item = get_args(annotation)[0]
+    item = resolve(get_args(annotation)[0])
     item = get_args(item)[0] if get_origin(item) is Annotated else item
     return not (isinstance(item, type) and issubclass(item, BaseModel))
 
 
-Location: TypeAlias = tuple[str | int, ...]
-Problem: TypeAlias = tuple[Location, str]
+type Location = tuple[str | int, ...]
+type Problem = tuple[Location, str]
 """The keys and indexes that lead to a value, and what is wrong with it."""
 
 

@@ -10,8 +10,8 @@ import numpy as np
 from numpy.typing import NDArray
 from spanhouse_runtime.varint import decode_varint
 
-Columns = dict[str, NDArray[Any]]
-Flags = NDArray[np.bool_]
+type Columns = dict[str, NDArray[Any]]
+type Flags = NDArray[np.bool_]
 
 _TYPES = {
     "UInt8": "u1",

@@ -8,7 +8,7 @@ from spanhouse_storage.cluster.shards import Shard
 from spanhouse_storage.native import Blocks
 from spanhouse_storage.span_key import LEASE, TABLE
 
-Select = Callable[[str, Mapping[str, Any]], list[dict[str, Any]]]
+type Select = Callable[[str, Mapping[str, Any]], list[dict[str, Any]]]
 
 _MIN_AGE = 0.1  # seconds; a repetition follows a longer pause
 _WAS_REPAIRED = """

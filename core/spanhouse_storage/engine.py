@@ -9,7 +9,7 @@ from clickhouse_connect.driver.client import Client
 
 from spanhouse_storage.cluster.layout import Layout
 
-Settings = Mapping[str, str | int | float]
+type Settings = Mapping[str, str | int | float]
 
 OTLP_PROTO = Path(__file__).parent / "schema" / "otlp.proto"
 

@@ -39,7 +39,7 @@ class SeriesLimits(NamedTuple):
     inserter: str
 
 
-Blocks = list[tuple[str, bytes]]
+type Blocks = list[tuple[str, bytes]]
 """Tables and their blocks in the format `Native`, in the order of their inserts."""
 
 

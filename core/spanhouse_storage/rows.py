@@ -9,8 +9,8 @@ from spanhouse_runtime.varint import encode_varint
 from spanhouse_storage.errors import StoreError, StoreUnavailable, is_out_of_memory
 from spanhouse_storage.pool import QueryPool
 
-Row = Mapping[str, Any]
-ColumnTypes = Mapping[str, Literal["Bool", "Date", "DateTime('UTC')", "UInt32", "UInt64"]]
+type Row = Mapping[str, Any]
+type ColumnTypes = Mapping[str, Literal["Bool", "Date", "DateTime('UTC')", "UInt32", "UInt64"]]
 """The columns whose type is neither String nor Int64. Dates are days since 1970, and times are unix seconds."""
 
 _STRUCT_FORMATS = {"Bool": "?", "Date": "H", "DateTime('UTC')": "I", "UInt32": "I", "UInt64": "Q", "Int64": "q"}

@@ -6,7 +6,7 @@ from typing import Literal
 
 from spanhouse_runtime.units import DAY_S
 
-Period = Literal[
+type Period = Literal[
     "spans",
     "points",
     "minutes",

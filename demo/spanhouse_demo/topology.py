@@ -10,8 +10,8 @@ from typing import Literal
 
 from spanhouse_demo.third_party import FRAUD_HOST
 
-Connection = Literal["rpc", "messaging", "database", "external"]
-Protocol = Literal["grpc", "http/protobuf"]
+type Connection = Literal["rpc", "messaging", "database", "external"]
+type Protocol = Literal["grpc", "http/protobuf"]
 SHOPPER = "shopper"
 QUEUE = "shipments"
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from types import ModuleType
 
-import wrapt  # type: ignore[import-untyped]
+import wrapt
 
 from spanhouse_instrumentation.errors import is_raising_errors, warn_once
 

@@ -1,5 +1,4 @@
 import re
-from typing import get_args
 
 import pytest
 import yaml
@@ -7,6 +6,7 @@ from prometheus_client import CollectorRegistry
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
 from spanhouse_query.http_api.problems import store_problem
 from spanhouse_runtime.declared_metric import DeclaredMetric
+from spanhouse_runtime.type_aliases import literals
 from spanhouse_storage import QueryTimeout, QueryTooLarge, StoreError, StoreUnavailable
 from spanhouse_storage.damage.parts import State
 
@@ -37,7 +37,7 @@ def label_values(name, label):
         errors = (QueryTimeout(""), QueryTooLarge(""), StoreUnavailable(""), StoreError(""))
         return {store_problem(error, "").kind for error in errors}
     if name == "spanhouse_damaged_rows":
-        return set(get_args(State))
+        return set(literals(State))
     if name == "up":
         return {"spanhouse"}
     registry = CollectorRegistry()

@@ -4,7 +4,7 @@ import re
 from abc import abstractmethod
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Annotated, Any, ClassVar, Protocol, Self, TypeAlias
+from typing import Annotated, Any, ClassVar, Protocol, Self
 
 import xxhash
 from pydantic import AfterValidator, ConfigDict, Field, ValidationError, model_validator
@@ -25,7 +25,7 @@ STEP = 5 * MINUTE_MS
 DELAY = 30_000
 """How long after a step it is analysed, so that its data has arrived."""
 
-Sample: TypeAlias = tuple[Labels, int, float]
+type Sample = tuple[Labels, int, float]
 
 
 @dataclass(frozen=True, slots=True)

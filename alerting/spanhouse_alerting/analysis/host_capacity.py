@@ -3,7 +3,7 @@
 import math
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple
 
 import numpy as np
 import orjson
@@ -18,7 +18,7 @@ from spanhouse_alerting.analysis.growth import Growth, find_growth, hours_until_
 from spanhouse_alerting.analysis.senders import IDENTITY, has_no_agent
 from spanhouse_alerting.host_metrics import HOST_METRICS, sources_of
 
-Resource: TypeAlias = Literal["disk", "memory"]
+type Resource = Literal["disk", "memory"]
 _SHARE_METRICS = ["system.filesystem.utilization", "system.memory.utilization"]
 _FREE = sources_of("disk_free") + sources_of("memory_free")
 _TOTAL = sources_of("disk_total") + sources_of("memory_total")

@@ -7,7 +7,7 @@ so the recommended size, of which that is 80 %, is 200 GB.
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from typing import Literal, TypeAlias
+from typing import Literal
 
 import numpy as np
 from spanhouse_query.interface.series import Floats
@@ -15,7 +15,7 @@ from spanhouse_query.interface.series import Floats
 from spanhouse_alerting.analysis.growth import MIN_HOURS, Growth, find_growth, follow_daily_peaks, hours_until_full
 from spanhouse_alerting.analysis.leaks import Leak, Process, find_leaks
 
-Method: TypeAlias = Literal["disk", "memory", "heap", "peak"]
+type Method = Literal["disk", "memory", "heap", "peak"]
 """`peak` is for CPU and pools, whose usage follows the load and does not accumulate."""
 
 PLANNING_DAYS = 90

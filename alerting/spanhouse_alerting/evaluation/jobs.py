@@ -18,7 +18,7 @@ from spanhouse_alerting.evaluation.rule_set import ALERTS, PreparedRule
 from spanhouse_alerting.evaluation.status import Health, RuleStatus
 from spanhouse_alerting.evaluation.waiting import Wait
 
-MatchGroups = Callable[[Sequence[str], str], Sequence[Sequence[str] | None]]
+type MatchGroups = Callable[[Sequence[str], str], Sequence[Sequence[str] | None]]
 
 
 class _Selectors(SelectorReader):

@@ -12,7 +12,7 @@ from spanhouse_query.interface.tenant_data import Reader
 
 from spanhouse_alerting.alert import Labels
 
-FilterValues = Callable[[Sequence[str], Matcher], set[str]]
+type FilterValues = Callable[[Sequence[str], Matcher], set[str]]
 
 
 def filter_in_worker(reader: Reader, call: EventLoopCaller) -> FilterValues:

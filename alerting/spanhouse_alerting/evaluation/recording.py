@@ -2,7 +2,6 @@
 
 from collections.abc import Iterable, Iterator
 from itertools import islice
-from typing import TypeAlias
 
 from anyio import to_thread
 from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportMetricsServiceRequest
@@ -14,7 +13,7 @@ from spanhouse_storage.metric_units import RECORDED
 
 from spanhouse_alerting.alert import Labels
 
-Sample: TypeAlias = tuple[Labels, int, float | None]
+type Sample = tuple[Labels, int, float | None]
 """Labels with `__name__`, time and value. None is a staleness marker, which ends the series at once."""
 
 _MAX_POINTS = 50_000

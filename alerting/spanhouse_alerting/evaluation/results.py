@@ -3,7 +3,6 @@
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import chain
-from typing import TypeAlias
 
 import numpy as np
 from spanhouse_query.interface.series import METRIC_NAME, Bools, Identity, Integers, Matrix, Selector, Steps, identity
@@ -15,7 +14,7 @@ from spanhouse_alerting.evaluation.rule_set import PreparedRule
 FALSE, UNKNOWN = -1, -2
 """What an output has instead of a row where the expression does not return it, or where the rule fails."""
 
-Expand: TypeAlias = Callable[[str, Labels, float, int], str]
+type Expand = Callable[[str, Labels, float, int], str]
 """Expands a template with the labels and the value of a series, at a step."""
 
 

@@ -1,12 +1,12 @@
 """The progress of rule groups and the health of their rules."""
 
 from dataclasses import dataclass
-from typing import ClassVar, Literal, TypeAlias
+from typing import ClassVar, Literal
 
 from spanhouse_alerting.files.rule_file import RuleGroup
 from spanhouse_alerting.record import Record
 
-Health: TypeAlias = Literal["ok", "no data", "error"]
+type Health = Literal["ok", "no data", "error"]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

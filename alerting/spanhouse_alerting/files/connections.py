@@ -22,7 +22,7 @@ from pydantic import (
 from spanhouse_runtime.config_file import Location, Problem, Section, reject
 
 PORTS = {"http": 80, "https": 443, "socks5": 1080, "socks5h": 1080}
-TlsVersion = Literal["TLS10", "TLS11", "TLS12", "TLS13"]
+type TlsVersion = Literal["TLS10", "TLS11", "TLS12", "TLS13"]
 
 
 def check_url(url: str, schemes: Sequence[str] = ("http", "https")) -> str:

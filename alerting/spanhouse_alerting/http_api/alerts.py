@@ -13,7 +13,7 @@ from spanhouse_runtime.units import MILLISECOND_NS
 from spanhouse_alerting.acknowledgement import Acknowledgement, find_acknowledgement
 from spanhouse_alerting.alert import SEVERITIES, Alert
 from spanhouse_alerting.evaluation.accepted_level import reports_silence
-from spanhouse_alerting.http_api.answers import AcknowledgementAnswer, AlertAnswer, AlertsAnswer, Status
+from spanhouse_alerting.http_api.answers import AcknowledgementAnswer, AlertAnswer, AlertsAnswer, LifeCycleState
 from spanhouse_alerting.http_api.listing import MAX_VERSIONS, EnvironmentListParameters, list_records
 from spanhouse_alerting.incidents.grouping import environments_of
 from spanhouse_alerting.incidents.incident import nodes_of
@@ -35,7 +35,7 @@ MatchersText = Annotated[str, Field(examples=['severity="critical"']), AfterVali
 
 class AlertsParameters(EnvironmentListParameters):
     at: Instant | None = Field(None, description="An earlier instant, instead of a time range.")
-    state: Status | None = None
+    state: LifeCycleState | None = None
     filter: MatchersText = Field("", description="Matchers of labels, in the syntax of Alertmanager.")
     node: str | None = Field(None, description="A node of the service map that the labels must name.")
     limit: Limit = 1000
@@ -135,6 +135,6 @@ def alert_answer(alert: Alert, acknowledgements: Mapping[str, Acknowledgement], 
     )
 
 
-def _status(alert: Alert, acknowledgements: Mapping[str, Acknowledgement], at: int) -> Status:
+def _status(alert: Alert, acknowledgements: Mapping[str, Acknowledgement], at: int) -> LifeCycleState:
     is_acknowledged = alert.state == "firing" and find_acknowledgement(alert, acknowledgements, at)
     return "acknowledged" if is_acknowledged else alert.state

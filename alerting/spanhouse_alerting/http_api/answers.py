@@ -1,17 +1,17 @@
 """Response models of the native API. Instants are strings of nanoseconds since 1970, durations are nanoseconds."""
 
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal
 
 from pydantic import Field
 from spanhouse_query.interface.endpoints import Answer, ListMeta, Time
 from spanhouse_query.interface.explanations import AttributeDifference, Evidence, SummaryLine
 
 from spanhouse_alerting.alert import Resolution, Severity
-from spanhouse_alerting.incidents.incident import Basis, Failure, NoteType, Verdict
+from spanhouse_alerting.incidents.incident import Basis, FailureType, NoteType, Verdict
 from spanhouse_alerting.notification import Outcome, Reason
 
-Status: TypeAlias = Literal["pending", "firing", "acknowledged", "resolved"]
-Health: TypeAlias = Literal["ok", "no data", "error", "unknown"]
+type LifeCycleState = Literal["pending", "firing", "acknowledged", "resolved"]
+type Health = Literal["ok", "no data", "error", "unknown"]
 
 
 class AcknowledgementAnswer(Answer):
@@ -28,7 +28,7 @@ class AlertAnswer(Answer):
 
     fingerprint: str = Field(description="Hash of the labels, which identifies the alert.")
     name: str = Field(description="Its label alertname.")
-    state: Status = Field(description="Where it is in its life cycle.")
+    state: LifeCycleState = Field(description="Where it is in its life cycle.")
     severity: Severity = Field(description="How urgent it is.")
     started: Time = Field(description="Since when the condition is true.")
     fired: Time | None = Field(description="When it began to fire; null if it has not.")
@@ -167,7 +167,7 @@ class AnalysisAnswer(Answer):
 
     pending: bool = Field(description="Whether one runs or waits, because an alert has joined or a user has asked.")
     succeeded: Time | None = Field(description="When one last succeeded.")
-    failure: Failure | None = Field(description="Set if the last one did not succeed.")
+    failure: FailureType | None = Field(description="Set if the last one did not succeed.")
     retry: Time | None = Field(description="When the next attempt follows that failure.")
 
 

@@ -24,7 +24,7 @@ from spanhouse_alerting.routing.router import Router
 from spanhouse_alerting.service import Alerting
 from spanhouse_alerting.state import TenantState
 
-_Transition = tuple[int, str, Callable[[Alert], Alert]]
+type _Transition = tuple[int, str, Callable[[Alert], Alert]]
 """An instant, the fingerprint of an alert, and how the alert changes."""
 
 

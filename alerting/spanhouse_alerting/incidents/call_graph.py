@@ -4,15 +4,15 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence, Set
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.incidents.call_errors import Obstacle
 from spanhouse_alerting.incidents.incident import nodes_of
 
-Call: TypeAlias = tuple[str, str]
+type Call = tuple[str, str]
 """The names of a client and a server."""
-Symptom: TypeAlias = Literal["failing", "slower", "quieter"]
+type Symptom = Literal["failing", "slower", "quieter"]
 
 _SYMPTOMS: dict[str, Symptom] = {"errors": "failing", "high-latency": "slower"}
 

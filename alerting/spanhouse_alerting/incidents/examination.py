@@ -16,7 +16,7 @@ from spanhouse_alerting.incidents.case import Case, collect_cases
 from spanhouse_alerting.incidents.cause import find_cause
 from spanhouse_alerting.incidents.graph_reading import Period
 from spanhouse_alerting.incidents.grouping import are_apart, environments_of, has_calls
-from spanhouse_alerting.incidents.incident import Cause, Failure, Incident
+from spanhouse_alerting.incidents.incident import Cause, FailureType, Incident
 from spanhouse_alerting.state import TenantState
 
 logger = logging.getLogger(__name__)
@@ -39,7 +39,7 @@ class Outcome:
 
     incident: Incident
     cause: Cause | None = None
-    failure: Failure | None = None
+    failure: FailureType | None = None
 
 
 @dataclass(slots=True)

@@ -14,13 +14,12 @@ harm is passed on too.
 from collections import defaultdict
 from collections.abc import Mapping, Set
 from functools import cached_property
-from typing import TypeAlias
 
 from spanhouse_runtime.units import SECOND_NS
 
 from spanhouse_alerting.incidents.call_graph import Call, CallGraph, Harm, Symptom
 
-_Place: TypeAlias = tuple[Symptom, str]
+type _Place = tuple[Symptom, str]
 
 _MAX_DEPTH = 30
 _MAX_ORIGINS = 16

@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from typing import ClassVar, Literal, TypeAlias
+from typing import ClassVar, Literal
 
 from spanhouse_query.interface.explanations import AttributeDifference, Evidence, SummaryLine, select_reasons
 from spanhouse_query.interface.metric_sources import AGENT_JOB
@@ -12,10 +12,10 @@ from spanhouse_alerting.alert import RESOLVED_RETENTION, SEVERITIES, Labels, Sev
 from spanhouse_alerting.host_metrics import HOST_ALERTS, name_host
 from spanhouse_alerting.record import Record
 
-Basis: TypeAlias = Literal["failures", "latency", "path", "usage", "alerts"]
-Verdict: TypeAlias = Literal["likely", "unclear"]
-Failure: TypeAlias = Literal["timed out", "failed"]
-NoteType: TypeAlias = Literal["merged", "split", "analysis"]
+type Basis = Literal["failures", "latency", "path", "usage", "alerts"]
+type Verdict = Literal["likely", "unclear"]
+type FailureType = Literal["timed out", "failed"]
+type NoteType = Literal["merged", "split", "analysis"]
 
 CAUSE_WAIT = 5000
 """How long a due notification waits for the call graph and the cause, after its incident was opened or revised."""
@@ -214,7 +214,7 @@ class Incident(Record):
     revised_at: int = 0
     attempted_at: int = 0
     attempted_revision: int | None = 0
-    failure: Failure | None = None
+    failure: FailureType | None = None
     failures: int = 0
     attempt_cost: int = 0
     provisional_since: int | None = None

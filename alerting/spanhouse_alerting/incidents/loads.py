@@ -2,7 +2,7 @@
 
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 import numpy as np
 from anyio import to_thread
@@ -22,7 +22,7 @@ from spanhouse_query.interface.tenant_data import MINUTE_TIER, RequestContext, T
 
 from spanhouse_alerting.incidents.call_graph import Call
 
-Subject: TypeAlias = Call | str
+type Subject = Call | str
 """An edge, or a service with its requests."""
 
 _COUNTS = EdgeQuery(("stored", "calls", "errors", "first", "last"))
@@ -119,4 +119,4 @@ def _list_loads(table: EdgeTable) -> list[Load]:
     counts = (table.counts[name].tolist() for name in ("stored", "calls", "errors"))
     first, last = (table.exemplars[end].rank.tolist() for end in ("first", "last"))
     served = table.latencies["server_ns"].weights() if "server_ns" in table.latencies else np.zeros(len(table))
-    return list(map(Load, *counts, means.tolist(), first, last, served.tolist()))
+    return list(map(Load, *counts, means.tolist(), first, last, served.tolist(), strict=True))

@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from typing import Any, ClassVar, Literal, TypeAlias
+from typing import Any, ClassVar, Literal
 from urllib.parse import unquote, urlsplit
 
 from pydantic import ValidationError
@@ -18,10 +18,10 @@ from spanhouse_alerting.alert import Severity
 from spanhouse_alerting.receivers.receiver import GlobalSettings, Receiver
 from spanhouse_alerting.record import NamedRecord
 
-ReceiverType: TypeAlias = Literal[
+type ReceiverType = Literal[
     "webhook", "slack", "msteamsv2", "discord", "mattermost", "telegram", "email", "pagerduty", "opsgenie"
 ]
-Settings: TypeAlias = Mapping[str, str | bool]
+type Settings = Mapping[str, str | bool]
 
 
 @dataclass(frozen=True, slots=True)

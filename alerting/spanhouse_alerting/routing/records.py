@@ -2,14 +2,14 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import ClassVar, Literal, TypeAlias
+from typing import ClassVar, Literal
 
 from spanhouse_alerting.alert import Alert, Severity
 from spanhouse_alerting.record import Record
 from spanhouse_alerting.routing.tree import GroupIdentity
 
-Phase: TypeAlias = Literal["firing", "flapping", "resolved"]
-Hold: TypeAlias = Literal["", "silence", "inhibition", "maintenance"]
+type Phase = Literal["firing", "flapping", "resolved"]
+type Hold = Literal["", "silence", "inhibition", "maintenance"]
 
 CLOSED_RETENTION = 3_600_000
 

@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import product
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from spanhouse_alerting.alert import AUTOMATIC_LABELS, INCIDENT_LABEL, SEVERITIES, Alert, Labels, Severity
 from spanhouse_alerting.matchers import matches
@@ -15,7 +15,7 @@ from spanhouse_alerting.routing.time_intervals import TimeInterval
 from spanhouse_alerting.routing.tree import GroupIdentity, Node, build_tree, escalation_node, subscription_node
 from spanhouse_alerting.state import TenantState
 
-_Inhibition: TypeAlias = tuple[int, tuple[str, ...], bool]
+type _Inhibition = tuple[int, tuple[str, ...], bool]
 """The index of an inhibit rule, the values of its `equal` labels, and whether an alert may match both of its sides."""
 
 _MAX_CACHED = 50_000

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 from contextlib import AbstractAsyncContextManager
-from typing import NamedTuple, Protocol, TypeAlias
+from typing import NamedTuple, Protocol
 
 
 class Entry(NamedTuple):
@@ -47,8 +47,8 @@ class SharedRecord(NamedTuple):
     has_secrets: bool
 
 
-Records: TypeAlias = dict[RecordKey, SharedRecord]
-Changes: TypeAlias = Mapping[RecordKey, SharedRecord | None]
+type Records = dict[RecordKey, SharedRecord]
+type Changes = Mapping[RecordKey, SharedRecord | None]
 """None deletes a record."""
 
 

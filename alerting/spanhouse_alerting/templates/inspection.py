@@ -6,7 +6,7 @@ MismatchError, or an error that constants cause.
 
 import inspect
 from collections.abc import Callable, Mapping, Sequence
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from spanhouse_runtime.invisible_characters import name_invisible
 from spanhouse_runtime.templates.errors import MismatchError, TemplateError, limit_steps
@@ -55,9 +55,9 @@ class _Value(NamedTuple):
 
 
 _UNKNOWN = _Value()
-_Declaration: TypeAlias = tuple[str, int, str]
+type _Declaration = tuple[str, int, str]
 """The definition, offset and name of a variable."""
-_Scope: TypeAlias = dict[str, tuple[_Declaration, _Value]]
+type _Scope = dict[str, tuple[_Declaration, _Value]]
 
 
 def find_problems(
@@ -212,7 +212,7 @@ class _Inspection:
         except ValueError:
             if is_constant or (name in _FAIL_BY_FIRST_ARGUMENT and arguments[0].is_constant):
                 raise
-        return _Value(_EXAMPLES.get(inspect.signature(function, eval_str=True).return_annotation))
+        return _Value(_EXAMPLES.get(inspect.signature(function).return_annotation))
 
     def _report(self, problem: object) -> None:
         prefix = f'definition "{self._name}": ' if self._name else ""

@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from contextvars import ContextVar
 from functools import lru_cache
 from types import MappingProxyType
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 from urllib.parse import urlsplit
 
 from spanhouse_query.interface.promql import QueryError
@@ -26,7 +26,7 @@ from spanhouse_runtime.units import SECOND_NS
 from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.templates.inspection import find_problems
 
-Query: TypeAlias = Callable[[str], Sequence[tuple[Labels, float]]]
+type Query = Callable[[str], Sequence[tuple[Labels, float]]]
 
 _MAX_CHARACTERS = 65_536
 _MAX_STEPS = 50_000

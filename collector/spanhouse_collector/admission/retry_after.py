@@ -5,7 +5,7 @@ import random
 import time
 from collections.abc import Callable
 
-Clock = Callable[[], float]
+type Clock = Callable[[], float]
 
 MIN_DELAY = 0.1
 # After a longer delay the queue would have been empty for a while: failed exports are retried every ten seconds.

@@ -50,7 +50,7 @@ class Claim(NamedTuple):
     renewed: int
 
 
-Key = tuple[str, str]
+type Key = tuple[str, str]
 """Tenant and name of a service."""
 
 

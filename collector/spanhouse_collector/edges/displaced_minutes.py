@@ -15,7 +15,7 @@ from spanhouse_storage import QueryLimits, Store
 from spanhouse_collector.edges.key_search import IN_SLICE, NEW_KEYS, NEW_SEGMENTS, KeySearch
 from spanhouse_collector.edges.units import Unit
 
-Row = Mapping[str, Any]
+type Row = Mapping[str, Any]
 
 _SPANS_PER_SLICE = 1 << 17
 _LATER_ENDS = """

@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-Unit = tuple[str, int]
+type Unit = tuple[str, int]
 """A tenant, and the start of the unit in unix seconds."""
 
 

@@ -33,7 +33,7 @@ logger = logging.getLogger(__name__)
 _INITIAL_DELAY = 0.5
 _MAX_DELAY = 10.0
 
-_Replacements = list[Segment] | None
+type _Replacements = list[Segment] | None
 """The segments to insert instead of one, or None if it is stored."""
 
 

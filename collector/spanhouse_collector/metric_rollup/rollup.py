@@ -26,7 +26,7 @@ from spanhouse_collector.metric_rollup.histograms import (
     select_superseded,
 )
 
-_Period = dict[str, Any]  # an hour or a day: tenant, and its end `until` in unix seconds
+type _Period = dict[str, Any]  # an hour or a day: tenant, and its end `until` in unix seconds
 
 _INTERVAL = 60.0
 _SETTLE_SECONDS = 300  # for points that arrive after the end of their hour

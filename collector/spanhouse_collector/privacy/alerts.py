@@ -13,7 +13,7 @@ from spanhouse_collector.privacy.repeats import mask_repeats, select_texts
 _ID_LABEL = "privacy_id"
 _ROUTING_LABELS = ("alertname", "severity")  # a rule for `*` must not keep an alert from its receivers
 
-Texts = Mapping[str, str]
+type Texts = Mapping[str, str]
 
 
 def censor_alert(

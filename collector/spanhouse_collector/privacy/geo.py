@@ -32,7 +32,7 @@ _REGION_CODE = re.compile("[A-Z0-9]{1,3}")
 
 Location = bytes
 """The `geo.*` attributes as a serialized `KeyValueList`. It is empty for an unknown address."""
-Locate = Callable[[bytes], Location]
+type Locate = Callable[[bytes], Location]
 
 
 class GeoFile(ReloadableFile):

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 _TYPE_INDEXES = {name: index for index, name in enumerate(list_fields())}
 
-_Counters = dict[tuple[str, str], int]
+type _Counters = dict[tuple[str, str], int]
 
 
 class Rewritten(NamedTuple):

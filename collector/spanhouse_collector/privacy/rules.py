@@ -66,7 +66,7 @@ def _translate_value(value: str) -> str:
     return translate(escaped)
 
 
-Steps = tuple[Rule, ...]
+type Steps = tuple[Rule, ...]
 Hits = Counter[tuple[str, str]]
 """How many values or items were changed or removed, by the origin and the action of the rule."""
 

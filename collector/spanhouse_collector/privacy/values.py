@@ -26,7 +26,7 @@ from spanhouse_collector.privacy.rules import (
     masks_repeats,
 )
 
-Place = Literal["attribute", "body", "line"]
+type Place = Literal["attribute", "body", "line"]
 
 MAX_DEPTH = 32  # of nested values; deeper ones are masked
 _LINE_DEPTH = 4  # what a line within a line counts, because each is read again

@@ -16,7 +16,7 @@ from typing import Any
 from spanhouse_collector.errors import MalformedRequest, PayloadTooLarge
 from spanhouse_collector.signals import Repairs
 
-JsonObject = dict[str, Any]
+type JsonObject = dict[str, Any]
 
 # The shortest attribute takes 34 characters and has two objects. Denser bodies would take thirty times their size in
 # memory.

@@ -17,7 +17,7 @@ from spanhouse_runtime.varint import encode_varint
 
 from spanhouse_collector.signals import Repairs
 
-Encoder = Callable[[Any, Repairs], bytes]
+type Encoder = Callable[[Any, Repairs], bytes]
 
 INVALID_VALUE_ERRORS = (ValueError, TypeError, OverflowError, LookupError, AttributeError, RecursionError)
 

@@ -36,7 +36,7 @@ JSON = "application/json"
 
 _MEDIA_TYPE_ALIASES = {"application/protobuf": PROTOBUF, "application/x-ndjson": JSON, "application/jsonl": JSON}
 
-Headers = Mapping[str, str]
+type Headers = Mapping[str, str]
 
 # Bodies that are larger, or grow by more than the usual ratio, are decompressed in a thread.
 _INLINE_BYTES = 1 << 16

@@ -25,7 +25,7 @@ _KINDS = {
 _STATUS_CODES = dict(Status.StatusCode.items())
 # Zipkin has no resource, so reporters put these into the tags of each span.
 _RESOURCE_TAGS = ("service.namespace", "service.version", "deployment.environment.name", "deployment.environment")
-ScopeKey = tuple[str, ...]
+type ScopeKey = tuple[str, ...]
 """Name of the service, the values of `_RESOURCE_TAGS`, and name and version of the instrumentation scope."""
 
 

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from spanhouse_storage.shared_spans import derive_server_id
 
-SpanKey = tuple[bytes, bytes]
+type SpanKey = tuple[bytes, bytes]
 """Trace id and span id. An empty span id stands for any span of the trace."""
 
 MAX_SPANS_PER_ID = 32

@@ -3,13 +3,13 @@
 import hashlib
 import json
 from dataclasses import astuple, dataclass, fields, replace
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple
 
 from spanhouse_storage import QueryPool
 
 from spanhouse_access.identity import Identity
 
-Outcome: TypeAlias = Literal["allowed", "refused"]
+type Outcome = Literal["allowed", "refused"]
 
 CHECKPOINT = "checkpoint"
 """The action of records whose target is a JSON list of the heads of other chains."""

@@ -2,12 +2,12 @@
 
 from base64 import urlsafe_b64decode
 from collections.abc import Mapping
-from typing import Any, TypeAlias
+from typing import Any
 
 from spanhouse_access.errors import ProviderError
 from spanhouse_access.oidc.transport import parse_object
 
-Claims: TypeAlias = Mapping[str, Any]
+type Claims = Mapping[str, Any]
 
 _CLOCK_SKEW_SECONDS = 60
 _GOOGLE = "https://accounts.google.com"  # its tokens name it with or without the scheme

@@ -2,7 +2,6 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import TypeAlias
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,9 +68,9 @@ class Include:
     offset: int
 
 
-Operand: TypeAlias = Constant | Variable | Function | Field | Pipeline
-Node: TypeAlias = str | Pipeline | Control | Include
-Body: TypeAlias = tuple[Node, ...]
+type Operand = Constant | Variable | Function | Field | Pipeline
+type Node = str | Pipeline | Control | Include
+type Body = tuple[Node, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,4 +82,4 @@ class Template:
     includes: tuple[Include, ...]
 
 
-Definitions: TypeAlias = Mapping[str, Template]
+type Definitions = Mapping[str, Template]

@@ -7,11 +7,12 @@ is ever looked up as a Python attribute.
 import inspect
 from collections.abc import Callable, Mapping, Sequence
 from functools import cache
-from typing import Any, ClassVar, TypeAlias
+from typing import Any, ClassVar
 
 from spanhouse_runtime.templates.errors import MismatchError, spend
+from spanhouse_runtime.type_aliases import resolve
 
-Functions: TypeAlias = Mapping[str, Callable[..., object]]
+type Functions = Mapping[str, Callable[..., object]]
 
 
 class Struct:
@@ -105,8 +106,8 @@ def convert(name: str, argument: object, kind: type) -> object:
 def _parameter_types(function: Callable[..., object]) -> tuple[list[type], type | None]:
     """Return the classes of a function's required parameters, and that of its variadic parameter."""
     types, variadic_type = [], None
-    for parameter in inspect.signature(function, eval_str=True).parameters.values():
-        annotation = object if parameter.annotation in (parameter.empty, Any) else parameter.annotation
+    for parameter in inspect.signature(function).parameters.values():
+        annotation = object if parameter.annotation in (parameter.empty, Any) else resolve(parameter.annotation)
         kind = getattr(annotation, "__origin__", annotation)
         if parameter.kind is parameter.VAR_POSITIONAL:
             variadic_type = kind

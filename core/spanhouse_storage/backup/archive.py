@@ -21,8 +21,8 @@ from spanhouse_storage.config import MIB
 from spanhouse_storage.errors import StoreError
 from spanhouse_storage.migrations import known_migrations
 
-Report = Callable[[str], None]
-SettingRows = Mapping[str, Sequence[Mapping[str, Any]]]
+type Report = Callable[[str], None]
+type SettingRows = Mapping[str, Sequence[Mapping[str, Any]]]
 
 DIRECTORIES = ("engine", "log", "quarantine")
 """Those of the data directory that a full backup has."""

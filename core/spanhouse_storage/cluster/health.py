@@ -13,7 +13,7 @@ from spanhouse_storage.cluster.layout import RESPONDING_SERVERS, Layout
 from spanhouse_storage.errors import ShardUnavailable, StoreError
 from spanhouse_storage.sql import settings_clause
 
-Read = Callable[[str, dict[str, str]], Awaitable[list[dict[str, Any]]]]
+type Read = Callable[[str, dict[str, str]], Awaitable[list[dict[str, Any]]]]
 """Runs a query with bound values, and returns its rows."""
 
 _MEMBERS = """

@@ -16,7 +16,7 @@ from spanhouse_storage.errors import StoreError, code_of
 from spanhouse_storage.sql import identifier, literal
 from spanhouse_storage.store import Store
 
-Report = Callable[[str], None]
+type Report = Callable[[str], None]
 
 _COLLECTION = "spanhouse"
 _NO_COLLECTION = 669

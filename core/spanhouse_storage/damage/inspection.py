@@ -29,7 +29,7 @@ from spanhouse_storage.errors import StoreError
 from spanhouse_storage.part_names import PartName, is_covered, parse_part_names
 from spanhouse_storage.sql import identifier
 
-Select = Callable[[str], list[dict[str, Any]]]
+type Select = Callable[[str], list[dict[str, Any]]]
 
 # The stores of a process share one engine, which starts with the first and stops with the last.
 _open_stores = Counter[Path]()

@@ -5,7 +5,7 @@ import re
 from collections.abc import Collection
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from spanhouse_runtime.units import DAY_S, HOUR_S
 
@@ -25,7 +25,7 @@ SELECT table, name, rows, bytes_on_disk AS bytes, toUnixTimestamp(delete_ttl_inf
 FROM system.parts WHERE database = currentDatabase() AND active AND rows > 0
 """
 
-State: TypeAlias = Literal["unreadable", "set_aside", "missing", "replaced"]
+type State = Literal["unreadable", "set_aside", "missing", "replaced"]
 _STATES = {
     "unreadable": "cannot be read",
     "set_aside": "is damaged and set aside",

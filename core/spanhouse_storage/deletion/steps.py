@@ -21,8 +21,8 @@ from spanhouse_storage.span_repair.exchange import remove_copy
 from spanhouse_storage.store import Store
 from spanhouse_storage.tables import DELETIONS, Deletion
 
-Pause = Callable[[], AbstractAsyncContextManager[object]]
-Report = Callable[[str], None]
+type Pause = Callable[[], AbstractAsyncContextManager[object]]
+type Report = Callable[[str], None]
 
 RELOAD_SECONDS = 3.0  # until alerting has read its records again
 _DATA = [

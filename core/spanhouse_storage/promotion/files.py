@@ -17,7 +17,7 @@ from spanhouse_storage.promotion.blocks import Block
 from spanhouse_storage.promotion.plan import Plan, Step
 from spanhouse_storage.promotion.tables import Key
 
-Phase = Literal["requested", "switching", "copying", "comparing", "done", "different"]
+type Phase = Literal["requested", "switching", "copying", "comparing", "done", "different"]
 
 
 @dataclass(frozen=True, slots=True)

@@ -33,7 +33,7 @@ from spanhouse_storage.store import Store, open_store
 
 logger = logging.getLogger(__name__)
 
-Pause = Callable[[], AbstractAsyncContextManager[None]]
+type Pause = Callable[[], AbstractAsyncContextManager[None]]
 """Keeps collectors from using the store. No segment may be partly stored meanwhile, and no rollup partly computed."""
 
 _POLL_SECONDS = 1.0

@@ -7,7 +7,7 @@ from contextvars import ContextVar
 from typing import Any
 
 from opentelemetry.trace import StatusCode, get_current_span
-from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
+from wrapt import wrap_function_wrapper
 
 from spanhouse_instrumentation.call_hooks import call_after
 from spanhouse_instrumentation.clients.responses import follow_response

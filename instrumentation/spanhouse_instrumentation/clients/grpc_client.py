@@ -9,7 +9,7 @@ from typing import Any
 
 import grpc
 from opentelemetry.trace import Span, SpanKind, StatusCode, get_current_span
-from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
+from wrapt import wrap_function_wrapper
 
 from spanhouse_instrumentation.clients.grpc_span import STATUS_CODE, start_span
 from spanhouse_instrumentation.clients.headers import context_headers

@@ -17,7 +17,7 @@ import grpc
 from opentelemetry.context import attach, get_current
 from opentelemetry.propagate import extract
 from opentelemetry.trace import Span, SpanKind, StatusCode, get_current_span, set_span_in_context
-from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
+from wrapt import wrap_function_wrapper
 
 from spanhouse_instrumentation.clients.grpc_span import STATUS_CODE, start_span
 from spanhouse_instrumentation.errors import suppress_errors

@@ -7,7 +7,7 @@ from contextlib import suppress
 from functools import partial, wraps
 from typing import Any
 
-from wrapt import FunctionWrapper  # type: ignore[import-untyped]
+from wrapt import FunctionWrapper
 
 Function = Callable[..., Any]
 

@@ -9,7 +9,7 @@ from typing import Any
 from opentelemetry.context import get_current
 from opentelemetry.instrumentation.utils import suppress_http_instrumentation
 from opentelemetry.trace import Span
-from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
+from wrapt import wrap_function_wrapper
 
 from spanhouse_instrumentation.clients.headers import context_headers, to_text
 from spanhouse_instrumentation.clients.http_span import end_span, start_span

@@ -10,7 +10,7 @@ from functools import partial
 from typing import Any
 
 from opentelemetry.trace import get_current_span
-from wrapt import FunctionWrapper, wrap_function_wrapper  # type: ignore[import-untyped]
+from wrapt import FunctionWrapper, wrap_function_wrapper
 
 from spanhouse_instrumentation.call_hooks import call_before
 from spanhouse_instrumentation.clients.botocore import correct_outcomes

@@ -9,7 +9,7 @@ from functools import cache
 from typing import Any
 
 from opentelemetry.trace import Span, get_current_span
-from wrapt import ObjectProxy, wrap_function_wrapper  # type: ignore[import-untyped]
+from wrapt import ObjectProxy, wrap_function_wrapper
 
 from spanhouse_instrumentation.call_hooks import call_before
 from spanhouse_instrumentation.errors import suppress_errors

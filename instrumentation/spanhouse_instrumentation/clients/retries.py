@@ -15,7 +15,7 @@ from functools import cache
 from typing import Any
 
 from opentelemetry.trace import SpanContext, SpanKind, Status, StatusCode, get_current_span
-from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
+from wrapt import wrap_function_wrapper
 
 from spanhouse_instrumentation.call_hooks import call_before
 from spanhouse_instrumentation.clients.guard import Function

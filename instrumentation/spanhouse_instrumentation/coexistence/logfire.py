@@ -7,7 +7,7 @@ from types import ModuleType
 from typing import Any
 
 from opentelemetry.sdk.trace import ReadableSpan
-from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
+from wrapt import wrap_function_wrapper
 
 from spanhouse_instrumentation.coexistence.span_copies import (
     CopyingProcessor,

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 from typing import Any
 
 from opentelemetry import metrics
-from wrapt import ObjectProxy  # type: ignore[import-untyped]
+from wrapt import ObjectProxy
 
 from spanhouse_instrumentation.coexistence.stand_in import install_stand_in
 from spanhouse_instrumentation.errors import suppress_errors

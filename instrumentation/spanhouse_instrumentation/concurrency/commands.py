@@ -9,7 +9,7 @@ from itertools import count, takewhile
 from typing import Any
 
 from opentelemetry.propagate import inject
-from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
+from wrapt import wrap_function_wrapper
 
 from spanhouse_instrumentation.concurrency.inherited_trace import (
     VARIABLES,

@@ -10,7 +10,7 @@ from typing import Any
 
 from opentelemetry.context import get_current
 from opentelemetry.instrumentation.utils import unwrap
-from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
+from wrapt import wrap_function_wrapper
 
 from spanhouse_instrumentation.concurrency.threads import call_in
 from spanhouse_instrumentation.concurrency.waits import keep_trace

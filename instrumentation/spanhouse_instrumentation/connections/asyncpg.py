@@ -6,7 +6,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any
 
-from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
+from wrapt import wrap_function_wrapper
 
 from spanhouse_instrumentation.connections.database import Database, parse_arguments
 from spanhouse_instrumentation.connections.wait import ConnectionWait

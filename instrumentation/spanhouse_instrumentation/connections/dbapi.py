@@ -9,7 +9,7 @@ from typing import Any
 
 from opentelemetry.instrumentation import dbapi
 from opentelemetry.instrumentation.utils import unwrap
-from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
+from wrapt import wrap_function_wrapper
 
 from spanhouse_instrumentation.connections.c_drivers import FactoryParameter, create_opener
 from spanhouse_instrumentation.connections.database import Database, describe_integration, parse_arguments

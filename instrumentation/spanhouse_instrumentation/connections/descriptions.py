@@ -6,7 +6,7 @@ from collections.abc import Callable
 from functools import partial, wraps
 from typing import Any
 
-from wrapt import FunctionWrapper  # type: ignore[import-untyped]
+from wrapt import FunctionWrapper
 
 _STATEMENT_KEYWORDS = ("query", "sql", "operation", "command", "statement", "procname")
 

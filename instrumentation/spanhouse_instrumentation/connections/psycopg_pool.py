@@ -7,7 +7,7 @@ from functools import partial
 from types import ModuleType
 from typing import Any
 
-from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
+from wrapt import wrap_function_wrapper
 
 from spanhouse_instrumentation.connections.database import Database, describe_psycopg, parse_arguments
 from spanhouse_instrumentation.connections.wait import ConnectionWait

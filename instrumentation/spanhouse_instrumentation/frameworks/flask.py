@@ -8,7 +8,7 @@ from typing import Any
 import flask
 from opentelemetry.instrumentation import flask as upstream
 from werkzeug.exceptions import HTTPException
-from wrapt import ObjectProxy  # type: ignore[import-untyped]
+from wrapt import ObjectProxy
 
 from spanhouse_instrumentation.call_hooks import call_after
 from spanhouse_instrumentation.errors import suppress_errors

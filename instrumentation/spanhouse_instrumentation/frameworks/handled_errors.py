@@ -12,7 +12,7 @@ from types import ModuleType
 from typing import Any
 
 from opentelemetry.trace import Status
-from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
+from wrapt import wrap_function_wrapper
 
 from spanhouse_instrumentation.call_hooks import call_before
 from spanhouse_instrumentation.errors import describe_error, suppress_errors

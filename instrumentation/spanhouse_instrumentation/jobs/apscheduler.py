@@ -6,7 +6,7 @@ from types import ModuleType
 from typing import Any
 
 from opentelemetry.context import Context
-from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
+from wrapt import wrap_function_wrapper
 
 from spanhouse_instrumentation.concurrency.threads import call_in
 

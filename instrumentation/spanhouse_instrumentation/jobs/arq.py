@@ -7,7 +7,7 @@ from contextlib import ExitStack, suppress
 from contextvars import ContextVar
 from typing import Any
 
-from wrapt import FunctionWrapper, wrap_function_wrapper  # type: ignore[import-untyped]
+from wrapt import FunctionWrapper, wrap_function_wrapper
 
 from spanhouse_instrumentation.errors import suppress_errors
 from spanhouse_instrumentation.jobs import spans

@@ -9,7 +9,7 @@ from types import SimpleNamespace
 from typing import Any
 
 from opentelemetry.instrumentation.utils import is_instrumentation_enabled
-from wrapt import FunctionWrapper, wrap_function_wrapper  # type: ignore[import-untyped]
+from wrapt import FunctionWrapper, wrap_function_wrapper
 
 from spanhouse_instrumentation.import_hooks import when_imported
 

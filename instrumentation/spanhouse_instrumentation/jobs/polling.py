@@ -10,7 +10,7 @@ from typing import Any
 
 from opentelemetry.instrumentation.utils import is_instrumentation_enabled
 from opentelemetry.trace import SpanKind, get_current_span
-from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
+from wrapt import wrap_function_wrapper
 
 from spanhouse_instrumentation.concurrency.inherited_trace import is_inherited
 from spanhouse_instrumentation.concurrency.threads import leave_expired_trace

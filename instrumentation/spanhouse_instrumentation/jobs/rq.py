@@ -10,7 +10,7 @@ from functools import cache, partial
 from typing import Any
 
 from opentelemetry import trace
-from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
+from wrapt import wrap_function_wrapper
 
 from spanhouse_instrumentation.errors import suppress_errors
 from spanhouse_instrumentation.export.span_processor import start_exporters

@@ -13,7 +13,7 @@ from types import ModuleType
 from typing import Any
 
 from opentelemetry import trace
-from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
+from wrapt import wrap_function_wrapper
 
 TRACE_FIELDS = ("otelSpanID", "otelTraceID", "otelTraceSampled", "otelServiceName")
 _EXTRA = 8  # position among the arguments of `makeRecord`

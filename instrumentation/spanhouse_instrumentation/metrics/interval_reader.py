@@ -7,7 +7,7 @@ from types import ModuleType
 from typing import Any
 
 from opentelemetry.sdk.metrics.export import MetricExporter, MetricExportResult, MetricReader, MetricsData
-from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
+from wrapt import wrap_function_wrapper
 
 from spanhouse_instrumentation.errors import suppress_errors
 from spanhouse_instrumentation.export.sdk_exporter import SdkExporter

@@ -8,7 +8,7 @@ from typing import Any
 
 from opentelemetry.metrics import Meter, NoOpMeter
 from opentelemetry.sdk.metrics import MeterProvider
-from wrapt import ObjectProxy  # type: ignore[import-untyped]
+from wrapt import ObjectProxy
 
 from spanhouse_instrumentation.errors import warn_once
 from spanhouse_instrumentation.noise.rules import NoiseRule, read_rules

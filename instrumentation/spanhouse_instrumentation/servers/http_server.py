@@ -7,7 +7,7 @@ from contextvars import ContextVar
 from types import ModuleType
 from typing import Any
 
-from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
+from wrapt import wrap_function_wrapper
 
 from spanhouse_instrumentation.call_hooks import call_after, call_before
 from spanhouse_instrumentation.lifecycle.open_spans import record_error

@@ -8,7 +8,7 @@ from functools import partial
 from types import FunctionType
 from typing import Any
 
-from wrapt import FunctionWrapper  # type: ignore[import-untyped]
+from wrapt import FunctionWrapper
 
 from spanhouse_instrumentation.servers.handover import watch_frameworks
 from spanhouse_instrumentation.servers.request import Request

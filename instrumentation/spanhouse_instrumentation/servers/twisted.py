@@ -8,7 +8,7 @@ from typing import Any
 from weakref import WeakKeyDictionary
 
 from opentelemetry.context import get_current
-from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
+from wrapt import wrap_function_wrapper
 
 from spanhouse_instrumentation.call_hooks import call_before
 from spanhouse_instrumentation.concurrency.threads import call_in

@@ -11,7 +11,7 @@ from functools import partial
 from types import FrameType, ModuleType
 from typing import Any
 
-from wrapt import FunctionWrapper  # type: ignore[import-untyped]
+from wrapt import FunctionWrapper
 
 from spanhouse_instrumentation.call_hooks import call_before
 from spanhouse_instrumentation.errors import suppress_errors

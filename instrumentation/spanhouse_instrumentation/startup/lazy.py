@@ -11,7 +11,7 @@ from typing import Any
 
 from opentelemetry.instrumentation.dependencies import DependencyConflictError
 from opentelemetry.util._importlib_metadata import EntryPoint
-from wrapt import register_post_import_hook, wrap_function_wrapper  # type: ignore[import-untyped]
+from wrapt import register_post_import_hook, wrap_function_wrapper
 
 from spanhouse_instrumentation.call_hooks import call_before
 from spanhouse_instrumentation.coexistence.missing_options import add_provider_options

@@ -7,7 +7,7 @@ from importlib import import_module
 from typing import Any
 
 from opentelemetry.instrumentation.dependencies import get_dependency_conflicts
-from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
+from wrapt import wrap_function_wrapper
 
 
 def has_newer_version(instrumentation: str) -> bool:

@@ -9,7 +9,7 @@ from typing import Any
 
 from opentelemetry.trace import StatusCode
 from opentelemetry.util._decorator import _AgnosticContextManager
-from wrapt import BoundFunctionWrapper, FunctionWrapper, wrap_function_wrapper  # type: ignore[import-untyped]
+from wrapt import BoundFunctionWrapper, FunctionWrapper, wrap_function_wrapper
 
 from spanhouse_instrumentation.errors import suppress_errors
 from spanhouse_instrumentation.import_hooks import when_imported

@@ -3,7 +3,7 @@
 from collections import defaultdict
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 import orjson
@@ -16,7 +16,7 @@ from spanhouse_runtime.units import DAY_MS, MINUTE_MS
 from spanhouse_monitors.agreement.minutes import RECORDED_STATES
 from spanhouse_monitors.checks.state import State
 
-Values: TypeAlias = NDArray[np.float64]
+type Values = NDArray[np.float64]
 
 TIMELINE_STEP = 30 * MINUTE_MS
 _MAX_AGE = 30_000

@@ -3,7 +3,6 @@
 from collections import Counter
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
-from typing import TypeAlias, get_args
 
 import numpy as np
 from pydantic import Field
@@ -20,6 +19,7 @@ from spanhouse_query.interface.endpoints import (
 from spanhouse_query.interface.services import closest_names
 from spanhouse_query.interface.tenant_data import Reader, RequestContext, finest_tier
 from spanhouse_runtime.config_file import suggest
+from spanhouse_runtime.type_aliases import literals
 from spanhouse_runtime.units import MILLISECOND_NS, unix_milliseconds
 
 from spanhouse_monitors.agreement import history
@@ -40,7 +40,7 @@ from spanhouse_monitors.agreement.summaries import describe_vote, summarize, wor
 from spanhouse_monitors.checks.check import Check
 from spanhouse_monitors.checks.state import CheckState, State, Vote
 
-Primary: TypeAlias = Callable[[], tuple[str, int] | None]
+type Primary = Callable[[], tuple[str, int] | None]
 """Function that returns the name and the epoch of the primary, if there is one."""
 
 _SUCCESS, _DURATION, _PHASES = _PROBE_METRICS = ["probe.success", "probe.duration", "probe.http.duration"]
@@ -143,7 +143,7 @@ class ChecksApi:
         meta = ChecksMeta(
             total=len(checks),
             truncated=len(checks) > limit,
-            counts={state: counts[state] for state in get_args(State)},
+            counts={state: counts[state] for state in literals(State)},
             locations=sorted(named | {location for location, end in assigned.items() if now < end}),
             error=catalogue.error_for(tenant),
             may_write=context.may(Action.CHANGE_CHECKS),

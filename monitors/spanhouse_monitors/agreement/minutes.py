@@ -1,13 +1,13 @@
 """The recorded minutes of checks. The point of a minute has the time of its end."""
 
 from collections.abc import Container, Iterable, Iterator
-from typing import get_args
 
 import orjson
 from anyio import to_thread
 from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportMetricsServiceRequest
 from opentelemetry.proto.metrics.v1.metrics_pb2 import NumberDataPoint
 from spanhouse_query.interface.tenant_data import Reader
+from spanhouse_runtime.type_aliases import literals
 from spanhouse_runtime.units import MINUTE_MS
 
 from spanhouse_monitors.agreement.tally import Tally
@@ -87,7 +87,7 @@ def _summarize(
     for label, share in _shares([states], RECORDED_STATES, end):
         yield "check.state", label, share
     votes = [tally.votes(name, location) for location in tally.locations(name, end)]
-    for label, share in _shares(votes, get_args(Outcome), end):
+    for label, share in _shares(votes, literals(Outcome), end):
         yield "check.locations", label, share
     state, since = tally.state(name, end, last)
     yield "check.since", state, (since or 0) / 1000

@@ -3,7 +3,6 @@
 import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import chain
-from typing import TypeAlias
 
 from spanhouse_runtime.units import MINUTE_MS
 
@@ -12,9 +11,9 @@ from spanhouse_monitors.checks.state import Outcome, Result, State
 from spanhouse_monitors.nodes.agent import Agent
 from spanhouse_monitors.timeline import FOREVER, Period, Timeline, combine, periods
 
-Results: TypeAlias = dict[int, dict[int, Result]]
+type Results = dict[int, dict[int, Result]]
 """The results of a check in one location, by agent and by the time at which the run was due."""
-Votes: TypeAlias = Mapping[str, Timeline[Outcome]]
+type Votes = Mapping[str, Timeline[Outcome]]
 """The votes on a check, by location."""
 
 NEVER_FAULTY: Timeline[bool] = [(0, False)]

@@ -1,9 +1,9 @@
 """Descriptions of checks in their current state, for responses."""
 
 from collections.abc import Iterable, Mapping
-from typing import get_args
 
 from spanhouse_query.interface.tenant_data import Reader
+from spanhouse_runtime.type_aliases import literals
 from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_monitors.agreement.answers import CheckSummary, Durations, LocationAnswer
@@ -11,7 +11,7 @@ from spanhouse_monitors.agreement.details import read_details
 from spanhouse_monitors.checks.check import Check
 from spanhouse_monitors.checks.state import CheckState, Details, Run, State, Vote
 
-_WORST_FIRST = get_args(State)
+_WORST_FIRST = literals(State)
 
 
 def worst_first(checks: Iterable[Check], states: Mapping[str, CheckState]) -> list[Check]:

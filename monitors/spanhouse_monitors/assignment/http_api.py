@@ -1,12 +1,13 @@
 """The endpoint that compares the checks that an agent should run with those that it reports."""
 
 from collections import Counter
-from typing import Literal, TypeAlias, get_args
+from typing import Literal
 
 from pydantic import Field
 from spanhouse_access.roles import Action
 from spanhouse_query.interface.endpoints import Answer, Endpoint, Limit, ListMeta, Parameters, Time, list_meta
 from spanhouse_query.interface.tenant_data import RequestContext
+from spanhouse_runtime.type_aliases import literals
 from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_monitors.assignment.agent_state import AgentState, read_agent_state
@@ -14,8 +15,8 @@ from spanhouse_monitors.assignment.assignments import Assignments
 from spanhouse_monitors.nodes.http_api import find_node
 from spanhouse_monitors.nodes.nodes import Nodes
 
-SyncStatus: TypeAlias = Literal["failed", "pending", "unknown", "synchronized"]
-_STATUSES: tuple[SyncStatus, ...] = get_args(SyncStatus)
+type SyncStatus = Literal["failed", "pending", "unknown", "synchronized"]
+_STATUSES: tuple[SyncStatus, ...] = literals(SyncStatus)
 
 
 class AgentParameters(Parameters):

@@ -5,13 +5,13 @@ also of one that was not among the candidates.
 """
 
 from collections.abc import Iterable, Sequence
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 import numpy as np
 import xxhash
 from numpy.typing import NDArray
 
-Scores: TypeAlias = NDArray[np.uint32]
+type Scores = NDArray[np.uint32]
 """32 bits are multiplied several times faster than 64. A rare tie gives an item to one more agent."""
 
 _BLOCK = 65_536  # scores that are computed at once, so that they stay in the cache of the processor

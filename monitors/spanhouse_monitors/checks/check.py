@@ -1,7 +1,7 @@
 """A check with all its defaults, as the other parts of the server and the agents use it."""
 
 from dataclasses import dataclass, field
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal
 
 import orjson
 import xxhash
@@ -14,7 +14,7 @@ from spanhouse_monitors.checks.revision import Revision
 from spanhouse_monitors.checks.schedule import Schedule
 from spanhouse_monitors.checks.values import DownWhen
 
-Source: TypeAlias = Literal["file", "api"]
+type Source = Literal["file", "api"]
 
 _NO_DEFAULTS = Defaults()
 

@@ -3,10 +3,11 @@
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import partial
-from typing import Annotated, Literal, Self, TypeAlias, get_args
+from typing import Annotated, Literal, Self
 
 from pydantic import AfterValidator, Field, model_validator
 from spanhouse_runtime.config_file import Location, Problem, reject
+from spanhouse_runtime.type_aliases import literals
 
 from spanhouse_monitors.checks import values
 from spanhouse_monitors.checks.records import describe_invalid_record
@@ -22,10 +23,8 @@ from spanhouse_monitors.checks.targets import (
     parse_url,
 )
 
-CheckType: TypeAlias = Literal[
-    "http", "tcp", "tls", "dns", "grpc", "ping", "kafka_producer", "kafka_consumer", "heartbeat"
-]
-TYPES: tuple[CheckType, ...] = get_args(CheckType)
+type CheckType = Literal["http", "tcp", "tls", "dns", "grpc", "ping", "kafka_producer", "kafka_consumer", "heartbeat"]
+TYPES: tuple[CheckType, ...] = literals(CheckType)
 
 _RUN_BY_AGENTS = tuple(name for name in TYPES if name != "heartbeat")
 _KAFKA = ("kafka_producer", "kafka_consumer")

@@ -2,10 +2,10 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple
 
-Outcome: TypeAlias = Literal["up", "down", "unknown"]
-State: TypeAlias = Literal["down", "partial", "unknown", "up", "paused"]
+type Outcome = Literal["up", "down", "unknown"]
+type State = Literal["down", "partial", "unknown", "up", "paused"]
 """The states of a check, worst first."""
 
 

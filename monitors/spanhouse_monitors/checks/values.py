@@ -3,7 +3,7 @@
 import re
 from collections.abc import Callable
 from pathlib import PurePosixPath, PureWindowsPath
-from typing import Annotated, Literal, TypeAlias
+from typing import Annotated, Literal
 
 from pydantic import AfterValidator, BeforeValidator, Field, PlainValidator, WithJsonSchema
 from spanhouse_runtime.config_file import Duration
@@ -17,7 +17,7 @@ from spanhouse_monitors.checks.targets import parse_address, parse_proxy
 FILE_REFERENCE = re.compile(r"\$\{file:([^}]*)\}")
 VALUE_REFERENCE = re.compile(r"\$\{(\w+)\}", re.ASCII)
 MASK = "***"
-DownWhen: TypeAlias = Literal["majority", "any", "all"] | int
+type DownWhen = Literal["majority", "any", "all"] | int
 
 BOOLEANS = {"true": True, "yes": True, "on": True, "false": False, "no": False, "off": False}
 

@@ -1,6 +1,6 @@
 """Response models of the endpoint for regions and zones."""
 
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from pydantic import Field
 from spanhouse_query.interface.endpoints import Answer, Time
@@ -8,8 +8,8 @@ from spanhouse_query.interface.endpoints import Answer, Time
 from spanhouse_monitors.checks.state import State
 from spanhouse_monitors.nodes.node import NodeStatus
 
-Level: TypeAlias = Literal["region", "zone"]
-GroupStatus: TypeAlias = Literal["critical", "degraded", "unknown", "healthy"]
+type Level = Literal["region", "zone"]
+type GroupStatus = Literal["critical", "degraded", "unknown", "healthy"]
 
 
 class DistributionAnswer(Answer):

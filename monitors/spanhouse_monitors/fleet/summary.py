@@ -3,9 +3,9 @@
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import get_args
 
 from spanhouse_query.interface.services import judge_region
+from spanhouse_runtime.type_aliases import literals
 from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_monitors.checks.state import State
@@ -83,7 +83,7 @@ def _describe(group: _Group) -> SummaryAnswer:
         cpu=_describe_distribution(group.histograms[CPU]),
         memory=_describe_distribution(group.histograms[MEMORY]),
         disk=_describe_distribution(group.histograms[DISK]),
-        checks={state: group.checks[state] for state in get_args(State)},
+        checks={state: group.checks[state] for state in literals(State)},
     )
 
 

@@ -1,14 +1,14 @@
 """The response of the page Insights."""
 
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from pydantic import Field
 from spanhouse_query.interface.endpoints import Answer, Time
 from spanhouse_query.interface.series import Floats
 
-Kind: TypeAlias = Literal["capacity", "leak", "trend", "unusual"]
-Reason: TypeAlias = Literal["too little history", "no recent data", "no limit", "no full garbage collection"]
-Unit: TypeAlias = Literal["ns", "ratio", "By", "/h", ""]
+type Kind = Literal["capacity", "leak", "trend", "unusual"]
+type Reason = Literal["too little history", "no recent data", "no limit", "no full garbage collection"]
+type Unit = Literal["ns", "ratio", "By", "/h", ""]
 
 
 class InsightSubject(Answer):

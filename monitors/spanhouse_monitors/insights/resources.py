@@ -2,18 +2,19 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Literal, TypeAlias, get_args
+from typing import Literal
 
 from spanhouse_alerting.analysis.sizing import Method
 from spanhouse_alerting.host_metrics import Source, sources_of
+from spanhouse_runtime.type_aliases import literals
 
 from spanhouse_monitors.fleet.snapshot import CPU, DISK, MEMORY
 from spanhouse_monitors.insights.answers import Unit
 from spanhouse_monitors.upstream.rollups import PREFIX
 
-Metrics: TypeAlias = Sequence[str | Source]
-Role: TypeAlias = Literal["used", "free", "share", "limit", "collected", "read_only"]
-ROLES: tuple[Role, ...] = get_args(Role)
+type Metrics = Sequence[str | Source]
+type Role = Literal["used", "free", "share", "limit", "collected", "read_only"]
+ROLES: tuple[Role, ...] = literals(Role)
 
 
 @dataclass(frozen=True, slots=True)

@@ -3,11 +3,11 @@
 import math
 from collections.abc import Iterable
 from dataclasses import dataclass
-from typing import get_args
 
 from anyio import to_thread
 from spanhouse_query.interface.metric_sources import AGENT_JOB
 from spanhouse_query.interface.tenant_data import Reader, check_deadline
+from spanhouse_runtime.type_aliases import literals
 from spanhouse_runtime.units import HOUR_MS, MILLISECOND_NS, MINUTE_MS
 
 from spanhouse_monitors.insights.answers import InsightsOverview, Kind, Reason, UnexaminedSeries
@@ -97,9 +97,9 @@ def _merge(earlier: InsightsOverview, results: Iterable[InsightsOverview]) -> In
         merged.examined += result.examined
         merged.learning += result.learning
     entries.sort(key=lambda entry: (-entry.score, entry.title))
-    for kind in get_args(Kind):
+    for kind in literals(Kind):
         merged.entries += [entry for entry in entries if entry.kind == kind][:_MAX_ENTRIES_OF_KIND]
-    for reason in get_args(Reason):
+    for reason in literals(Reason):
         if groups := [group for group in unexamined if group.reason == reason]:
             examples = sorted(name for group in groups for name in group.examples)[:_MAX_EXAMPLES]
             count = sum(group.count for group in groups)

@@ -1,9 +1,8 @@
 """What the store knows about an agent."""
 
 from dataclasses import dataclass
-from typing import TypeAlias
 
-Capabilities: TypeAlias = frozenset[str] | None
+type Capabilities = frozenset[str] | None
 """The types and features of checks that an agent can run; None if its release does not report them."""
 
 _MISSED_REPORTS = 3

@@ -2,14 +2,15 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Literal, TypeAlias, get_args
+from typing import Literal
 
 from spanhouse_alerting.analysis.host_capacity import Resource
+from spanhouse_runtime.type_aliases import literals
 
 from spanhouse_monitors.nodes.agent import Agent
 
-NodeStatus: TypeAlias = Literal["down", "not_reporting", "unhealthy", "degraded", "healthy", "stopped"]
-STATUSES: tuple[NodeStatus, ...] = get_args(NodeStatus)
+type NodeStatus = Literal["down", "not_reporting", "unhealthy", "degraded", "healthy", "stopped"]
+STATUSES: tuple[NodeStatus, ...] = literals(NodeStatus)
 """All statuses, worst first."""
 
 

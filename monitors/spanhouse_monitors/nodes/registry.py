@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from typing import Any, TypeAlias
+from typing import Any
 
 import anyio
 import orjson
@@ -17,7 +17,7 @@ from spanhouse_storage.table_watch import TableWatch
 from spanhouse_monitors.nodes.agent import Agent, parse_capabilities
 from spanhouse_monitors.nodes.removals import Removals
 
-Queries: TypeAlias = Callable[[str], TenantQueries]
+type Queries = Callable[[str], TenantQueries]
 
 MAX_AGE = 10_000
 """How long results of queries about agents are used, in milliseconds."""

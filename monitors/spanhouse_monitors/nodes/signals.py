@@ -2,7 +2,6 @@
 
 from collections import defaultdict
 from dataclasses import dataclass
-from typing import TypeAlias
 
 import orjson
 from anyio import to_thread
@@ -74,7 +73,7 @@ GROUP BY minute, metric
 ORDER BY minute
 """
 
-PeerResults: TypeAlias = dict[tuple[str, str], tuple[int, bool | None]]
+type PeerResults = dict[tuple[str, str], tuple[int, bool | None]]
 """Time and outcome of the last check, by the ids of the watcher and of the watched agent. None is unknown."""
 
 

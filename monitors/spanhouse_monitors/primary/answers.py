@@ -1,11 +1,11 @@
 """Response models of `/api/v1/primary`."""
 
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from pydantic import Field
 from spanhouse_query.interface.endpoints import Answer, Time
 
-Role: TypeAlias = Literal["primary", "standby", "witness", "unknown"]
+type Role = Literal["primary", "standby", "witness", "unknown"]
 
 
 class MemberAnswer(Answer):

@@ -1,15 +1,15 @@
 """Response models for the health of a service."""
 
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from pydantic import Field
 from spanhouse_query.interface.endpoints import Answer
-from spanhouse_query.interface.services import Failure, Latency, NodeType, Status
+from spanhouse_query.interface.services import Failure, HealthStatus, Latency, NodeType
 from spanhouse_query.interface.tenant_data import Meta
 
 from spanhouse_monitors.agreement.answers import CheckSummary
 
-ServiceState: TypeAlias = Literal["failing", "delayed", "slower", "unknown", "healthy"]
+type ServiceState = Literal["failing", "delayed", "slower", "unknown", "healthy"]
 
 
 class Health(Answer):
@@ -17,7 +17,7 @@ class Health(Answer):
 
     name: str = Field(description="Name of the node.")
     type: NodeType = Field(description="What the node stands for.")
-    status: Status = Field(description="unknown if it has neither requests nor a check with a known state.")
+    status: HealthStatus = Field(description="unknown if it has neither requests nor a check with a known state.")
     state: ServiceState = Field(description="The worst problem, in the words of the list of services.")
     reasons: list[str] = Field(description="Why it is not healthy, worst first.")
     failure: Failure | None = Field(description="Set if its requests are failing.")

@@ -11,11 +11,11 @@ from spanhouse_query.interface.services import (
     MAX_DEPTH,
     Edge,
     EnvironmentParameter,
+    HealthStatus,
     Judgement,
     ObservedNode,
     Place,
     State,
-    Status,
     align_window,
     build_edges,
     check_name,
@@ -38,8 +38,8 @@ from spanhouse_monitors.agreement.answers import CheckSummary
 from spanhouse_monitors.agreement.summaries import summarize, worst_first
 from spanhouse_monitors.service_health.answers import Dependency, Health, ServiceHealth, ServiceState
 
-_WORST_FIRST: tuple[Status, ...] = ("unhealthy", "degraded", "unknown", "healthy")
-_QUEUE_PROBLEMS: dict[State | None, tuple[Status, str]] = {
+_WORST_FIRST: tuple[HealthStatus, ...] = ("unhealthy", "degraded", "unknown", "healthy")
+_QUEUE_PROBLEMS: dict[State | None, tuple[HealthStatus, str]] = {
     "stalled": ("unhealthy", "its consumers receive no messages"),
     "behind": ("degraded", "a consumer is behind"),
     "growing": ("degraded", "its backlog grows"),
@@ -169,7 +169,9 @@ def _judge(
     if slowdown and parameters.slow is None:
         p95, usual_p95 = humanize_duration(slowdown.after_ns), humanize_duration(slowdown.before_ns)
         slowness = [("degraded", f"p95 is {p95}, usually {usual_p95}")]
-    problems: list[tuple[Status, str, ServiceState]] = [(*problem, "failing") for problem in _check_problems(checks)]
+    problems: list[tuple[HealthStatus, str, ServiceState]] = [
+        (*problem, "failing") for problem in _check_problems(checks)
+    ]
     usual_errors = errors if failure and failure.usual else []
     problems += [(*problem, "failing") for problem in errors if not usual_errors]
     problems += [(*problem, "slower") for problem in slowness]
@@ -193,7 +195,7 @@ def _judge(
     )
 
 
-def _check_problems(checks: Iterable[CheckSummary]) -> Iterator[tuple[Status, str]]:
+def _check_problems(checks: Iterable[CheckSummary]) -> Iterator[tuple[HealthStatus, str]]:
     for check in checks:
         where = ", ".join(location.location for location in check.locations if location.state == "down")
         if check.state == "down":

@@ -4,13 +4,13 @@ import math
 from collections import Counter
 from dataclasses import dataclass, field
 from itertools import pairwise
-from typing import Any, TypeAlias
+from typing import Any
 
 from spanhouse_monitors.upstream.histogram import SCALE, Histogram
 
-Row: TypeAlias = dict[str, Any]
+type Row = dict[str, Any]
 """A point, with the columns that samples.py selects for its type."""
-Bucket: TypeAlias = tuple[float | None, float | None]
+type Bucket = tuple[float | None, float | None]
 """The lower and the upper bound. None stands for an open end."""
 
 _MAX_VALUES_OF_BUCKET = 32

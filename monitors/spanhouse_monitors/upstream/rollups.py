@@ -2,7 +2,7 @@
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportMetricsServiceRequest
 from opentelemetry.proto.metrics.v1.metrics_pb2 import AGGREGATION_TEMPORALITY_DELTA, ExponentialHistogramDataPoint
@@ -35,7 +35,7 @@ class Key(NamedTuple):
     origin: Origin | None = None
 
 
-Rollups: TypeAlias = defaultdict[Key, Histogram]
+type Rollups = defaultdict[Key, Histogram]
 
 
 def build_key(metric: str, unit: str, attributes: Mapping[str, str], origin: Origin | None = None) -> Key:

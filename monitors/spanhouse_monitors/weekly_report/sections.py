@@ -5,7 +5,7 @@ import math
 from collections import Counter
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
-from typing import NamedTuple, get_args
+from typing import NamedTuple
 from urllib.parse import quote, urlencode
 
 from spanhouse_alerting.alert import SEVERITIES
@@ -29,6 +29,7 @@ from spanhouse_query.interface.services import (
 )
 from spanhouse_query.interface.tenant_data import RequestContext, TimeRange
 from spanhouse_runtime.config_file import format_duration_ms
+from spanhouse_runtime.type_aliases import literals
 from spanhouse_runtime.units import DAY_MS, MILLISECOND_NS, MINUTE_MS, humanize_duration, humanize_measure
 
 from spanhouse_monitors.agreement import history
@@ -268,7 +269,7 @@ def _name_some(names: list[str], count: int) -> str:
 
 def _tally(entries: list[ReportEntry], words: dict[EntryState, str]) -> Content:
     """Sort the worst entries first, and count those in each state. words: the names of the states."""
-    entries.sort(key=lambda entry: get_args(EntryState).index(entry.state))
+    entries.sort(key=lambda entry: literals(EntryState).index(entry.state))
     counts = Counter(words.get(entry.state, entry.state) for entry in entries)
     return Content(", ".join(f"{count} {word}" for word, count in counts.items()) + ".", entries)
 

@@ -2,10 +2,10 @@
 
 from dataclasses import dataclass, replace
 from datetime import date, datetime, time, timedelta
-from typing import get_args
 from zoneinfo import ZoneInfo
 
 from spanhouse_alerting.report import ReportSchedule, Weekday
+from spanhouse_runtime.type_aliases import literals
 from spanhouse_runtime.units import MILLISECOND_NS, MINUTE_MS
 
 
@@ -20,7 +20,7 @@ class Week:
     @classmethod
     def last_complete(cls, schedule: ReportSchedule, now: int) -> Week:
         today = datetime.fromtimestamp(now // 1000, ZoneInfo(schedule.time_zone)).date()
-        days_since_end = (today.weekday() - get_args(Weekday).index(schedule.weekday)) % 7
+        days_since_end = (today.weekday() - literals(Weekday).index(schedule.weekday)) % 7
         return cls(today - timedelta(days=days_since_end + 7), schedule)
 
     @classmethod

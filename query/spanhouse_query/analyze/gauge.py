@@ -41,7 +41,7 @@ _SAMPLES_PER_WINDOW = 5
 _RESERVED_LABELS = (METRIC_NAME, "alertname", "severity")
 _NEEDS_SUBQUERY = f"{ANALYSIS_GAUGE} has no stored samples; set its window, or write a subquery such as [1h:5m]"
 
-_Values = dict[tuple[str, ...], dict[int, float | None]]
+type _Values = dict[tuple[str, ...], dict[int, float | None]]
 """By the keys of a group, and then by the end of a window."""
 
 

@@ -21,8 +21,8 @@ from spanhouse_query.filters.span_filter import MAX_DURATION
 from spanhouse_query.filters.values import SEVERITY_LEVEL, Bindings, all_values_of, first_value_of, is_single, value_of
 from spanhouse_query.services.percentiles import weighted_percentiles_sql
 
-Cell = dict[str, Any]
-Cells = dict[tuple[int, int], Cell]
+type Cell = dict[str, Any]
+type Cells = dict[tuple[int, int], Cell]
 """The rows of `Statements.values` by place and step."""
 
 ALL = -1
@@ -105,7 +105,7 @@ class Statements:
         self._has_own_time = any(measure.is_own_time for measure in measures)
         self._keys = [self._value(name) for name in groups]
         self._hash = f"cityHash64({_array(map(_without_type, self._keys))})"
-        self._overlaps = " OR ".join(map(self._may_have_other_values, groups, self._keys)) or "false"
+        self._overlaps = " OR ".join(map(self._may_have_other_values, groups, self._keys, strict=True)) or "false"
         self._aggregates = [self._aggregate(measure) for measure in measures]
         self._people = self._list_people(person, measures) if person else []
         self._source = self._join()

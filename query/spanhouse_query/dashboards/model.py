@@ -24,7 +24,7 @@ Name = Annotated[str, StringConstraints(strip_whitespace=True, min_length=1, max
 Line = Annotated[str, StringConstraints(max_length=1_000)]
 Text = Annotated[str, StringConstraints(max_length=20_000)]
 
-Display = Literal["chart", "value", "table", "map"]
+type Display = Literal["chart", "value", "table", "map"]
 Reduction = Annotated[
     Literal["last", "mean", "min", "max", "sum"],
     Field(description="last: the value at the end of the time range. The others combine its steps."),

@@ -28,7 +28,7 @@ from spanhouse_query.store_access.reader import Meta
 from spanhouse_query.store_access.time_range import TimeRange
 from spanhouse_query.thresholds import Failure, Judgement, Sample, Slowdown
 
-State = Literal["failing", "slower", "ok"]
+type State = Literal["failing", "slower", "ok"]
 
 
 class DatabaseCalls(CallTotals):

@@ -2,9 +2,10 @@
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from typing import Any, Literal, get_args
+from typing import Any, Literal
 
 from pydantic import BaseModel, Field
+from spanhouse_runtime.type_aliases import literals
 
 from spanhouse_query.errors.causes import ErrorCause, find_causes
 from spanhouse_query.errors.exceptions import GROUP_ID, MAX_MESSAGE_LENGTH, read_groups
@@ -124,7 +125,7 @@ async def error_groups(context: RequestContext, parameters: ErrorsParameters) ->
     has_latest = not (parameters.q or parameters.environment) and parameters.range.end >= context.reader.now
     states = await find_states(context, rows, stored, has_latest=has_latest)
     sizes, counts = _count_by_state(rows, states)
-    names = [parameters.state] if parameters.state else get_args(StateName)
+    names = [parameters.state] if parameters.state else literals(StateName)
     rows = [row for row in rows if states[row["id"]].state in names]
     rows = sorted(rows, key=lambda row: (-row["count"], row["id"]))[: parameters.limit]
     total = sum(sizes[name] for name in names)
@@ -132,7 +133,7 @@ async def error_groups(context: RequestContext, parameters: ErrorsParameters) ->
         groups=await build_groups(context, rows, states, with_causes=parameters.causes == "true"),
         total=total,
         exceptions=sum(counts[name] for name in names),
-        states={name: sizes[name] for name in get_args(StateName)},
+        states={name: sizes[name] for name in literals(StateName)},
         step_ns=step,
         meta=await context.reader.meta(
             truncated=total > len(rows), kept_from=context.spans_missing_before(parameters.range.start)

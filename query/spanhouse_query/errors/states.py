@@ -12,7 +12,7 @@ from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import TimeRange
 
 KIND = "error state"
-StateName = Literal["open", "resolved", "muted"]
+type StateName = Literal["open", "resolved", "muted"]
 
 STATES_SQL = f"""
 SELECT id, content FROM documents FINAL WHERE tenant = {{tenant:String}} AND kind = '{KIND}' AND content != ''

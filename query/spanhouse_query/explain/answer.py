@@ -1,6 +1,6 @@
 """The response of /api/v1/explain. Incidents store parts of it."""
 
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from pydantic import Field
 
@@ -8,14 +8,14 @@ from spanhouse_query.http_api.answers import Answer
 from spanhouse_query.store_access.reader import Meta, RangeAnswer
 from spanhouse_query.traces.analysis.selection import AttributeDifference
 
-Verdict: TypeAlias = Literal["likely", "unclear", "no_change", "no_data"]
-EvidenceType: TypeAlias = Literal[
+type Verdict = Literal["likely", "unclear", "no_change", "no_data"]
+type EvidenceType = Literal[
     "self", "gap", "peer", "calls", "errors", "path", "usage", "logs", "status", "timeout", "pool", "workers", "loop",
     "overlap", "clients", "load", "restarts", "metric", "attribute", "duration",
 ]  # fmt: skip
-PlaceType: TypeAlias = Literal["version", "instance", "node", "zone", "region"]
-Omission: TypeAlias = Literal["onset", "traces", "evidence", "details", "comparison"]
-LineType: TypeAlias = Literal["effect", "place", "reason", "trigger", "improvement", "note"]
+type PlaceType = Literal["version", "instance", "node", "zone", "region"]
+type Omission = Literal["onset", "traces", "evidence", "details", "comparison"]
+type LineType = Literal["effect", "place", "reason", "trigger", "improvement", "note"]
 
 
 class Evidence(Answer):

@@ -13,7 +13,7 @@ import textwrap
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 from spanhouse_calls.groups import Integers
@@ -33,7 +33,7 @@ from spanhouse_query.traces.normalization import MAX_LENGTH, TEXT_KEYS, normaliz
 from spanhouse_query.traces.sample_plan import Plan
 from spanhouse_query.traces.stacks import MAX_STACKS_LENGTH, STACKS_ATTRIBUTE, find_grown_function
 
-Rows: TypeAlias = dict[int, dict[str, Any]]
+type Rows = dict[int, dict[str, Any]]
 """The columns that were read, by span."""
 
 

@@ -2,7 +2,6 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import TypeAlias
 
 import numpy as np
 from spanhouse_calls.edges import LATENCIES, EdgeKey, EdgeTable
@@ -42,7 +41,7 @@ class EdgeTotals:
         return z if z >= MIN_Z else 0.0
 
 
-Edges: TypeAlias = Mapping[EdgeKey, EdgeTotals]
+type Edges = Mapping[EdgeKey, EdgeTotals]
 
 
 def summarize_edges(table: EdgeTable) -> Edges:

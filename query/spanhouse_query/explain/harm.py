@@ -31,7 +31,7 @@ _MIN_TRACES = 3
 _MOST = 0.8
 _PARTS_OF_BASELINE = 4
 
-Measure = Literal["fail", "are rejected", "time", "rate"]
+type Measure = Literal["fail", "are rejected", "time", "rate"]
 
 
 class Harm(NamedTuple):

@@ -1,11 +1,11 @@
 """The steps of an explanation that can be late, and the sentence that names those that were left out."""
 
 from collections.abc import Collection
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from spanhouse_query.explain.answer import Omission
 
-Step: TypeAlias = Literal[
+type Step = Literal[
     "comparison",
     "onset",
     "traces",

@@ -1,7 +1,7 @@
 """The parts into which the time of requests is divided."""
 
 from dataclasses import dataclass
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple
 
 import numpy as np
 from spanhouse_calls.groups import Integers, group_rows
@@ -10,7 +10,7 @@ from spanhouse_calls.spans import DATABASE
 from spanhouse_query.explain.finding import name_operation
 from spanhouse_query.explain.forest import Forest
 
-PartType: TypeAlias = Literal["self", "gap", "peer"]
+type PartType = Literal["self", "gap", "peer"]
 PART_TYPES: tuple[PartType, ...] = ("self", "gap", "peer")
 
 

@@ -8,7 +8,7 @@ more requests for a slow operation are no slowdown.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 import numpy as np
 from anyio import to_thread
@@ -67,7 +67,7 @@ class _Requests(NamedTuple):
         return np.repeat(self.durations, counts)
 
 
-_Groups: TypeAlias = Mapping[tuple[str, str], _Requests]
+type _Groups = Mapping[tuple[str, str], _Requests]
 
 
 async def read_harm(context: RequestContext, question: Question, ranges: Sequence[TimeRange]) -> str:

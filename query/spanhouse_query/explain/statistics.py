@@ -3,7 +3,6 @@
 import math
 from collections.abc import Mapping
 from statistics import NormalDist
-from typing import TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
@@ -11,7 +10,7 @@ from spanhouse_calls.groups import Integers, group_rows
 from spanhouse_runtime.units import MILLISECOND_NS
 from spanhouse_storage.columns import Flags
 
-Floats: TypeAlias = NDArray[np.float64]
+type Floats = NDArray[np.float64]
 
 MIN_Z = 3.5
 LIKELY_Z = 5.0

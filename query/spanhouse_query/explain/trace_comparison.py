@@ -3,7 +3,7 @@
 import time
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from anyio import to_thread
 from spanhouse_storage.columns import Names
@@ -76,7 +76,7 @@ class Examined(NamedTuple):
     share: float
 
 
-Comparison: TypeAlias = tuple[Examined, Examined, Changes | None]
+type Comparison = tuple[Examined, Examined, Changes | None]
 """What was read from baseline and window, and the changes unless a range has too few traces."""
 
 
@@ -102,7 +102,7 @@ async def compare_traces(
         plans = [await plan_reading(context, time_range, longest, size) for time_range in ranges]
         samples = [await read_sample(context.reader, plan, question, boosts, names, size) for plan in plans]
         traces, changes = await to_thread.run_sync(_compare, samples, list(names), question, settled)
-        before, after = map(Examined, totals, plans, traces, (sample.share for sample in samples))
+        before, after = map(Examined, totals, plans, traces, (sample.share for sample in samples), strict=True)
         return before, after, changes
 
     if known_totals and max(operations.spans for operations in totals) <= _SMALL_SIZE * MAX_SPANS:

@@ -4,8 +4,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Literal
 
-Scope = Literal["span", "point", "log", "resource", "any", "event", "link", "instrumentation"]
-FieldName = Literal[
+type Scope = Literal["span", "point", "log", "resource", "any", "event", "link", "instrumentation"]
+type FieldName = Literal[
     "service",
     "operation",
     "kind",
@@ -34,10 +34,10 @@ FieldName = Literal[
     "body",
     "pattern",
 ]
-Relative = Literal["parent", "child", "ancestor", "descendant", "sibling", "inner"]
-Function = Literal["count", "sum", "avg", "min", "max"]
-Operator = Literal["=", "!=", "<", "<=", ">", ">=", "=~", "!~"]
-Sign = Literal["+", "-", "*", "/", "%", "^"]
+type Relative = Literal["parent", "child", "ancestor", "descendant", "sibling", "inner"]
+type Function = Literal["count", "sum", "avg", "min", "max"]
+type Operator = Literal["=", "!=", "<", "<=", ">", ">=", "=~", "!~"]
+type Sign = Literal["+", "-", "*", "/", "%", "^"]
 Value = str | float | bool
 
 
@@ -92,7 +92,7 @@ class Calculation:
     right: Term
 
 
-Term = Field | Attribute | Calculation | float
+type Term = Field | Attribute | Calculation | float
 
 
 @dataclass(frozen=True, slots=True)
@@ -195,7 +195,9 @@ class Or:
     operands: tuple[Node, ...]
 
 
-Node = Compare | CompareTerms | In | Exists | Contains | Everything | InTrace | HasRelative | InGroup | Not | And | Or
+type Node = (
+    Compare | CompareTerms | In | Exists | Contains | Everything | InTrace | HasRelative | InGroup | Not | And | Or
+)
 
 IS_ROOT = Compare(Field("parent_id"), "=", "0" * 16)
 """Condition that the span names no parent."""

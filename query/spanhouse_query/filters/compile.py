@@ -43,7 +43,7 @@ from spanhouse_query.filters.text_search import (
 )
 from spanhouse_query.filters.values import COLUMNS, EVENT_NAME, Bindings, number_of, value_of
 
-TextSearch = Callable[[str, Bindings], str]
+type TextSearch = Callable[[str, Bindings], str]
 
 _FALSE = "false"
 SERVICE_NAME = Attribute("resource", "service.name")

@@ -8,7 +8,7 @@ from spanhouse_query.filter_error import FilterError
 from spanhouse_query.filters.ast import Attribute, Exists, Field, FieldName
 from spanhouse_query.filters.trace_grammar import parse_traces
 
-ValueType = Literal["string", "number", "boolean", "duration", "word"]
+type ValueType = Literal["string", "number", "boolean", "duration", "word"]
 
 _FIELD_TYPES: dict[FieldName, ValueType] = {
     "kind": "word",

@@ -11,7 +11,7 @@ from spanhouse_query.filter_error import FilterError
 
 MAX_LENGTH = 8192
 
-TokenKind = Literal["string", "duration", "number", "attribute", "name", "sign", "word", "plain", "end"]
+type TokenKind = Literal["string", "duration", "number", "attribute", "name", "sign", "word", "plain", "end"]
 
 
 @dataclass(frozen=True, slots=True)

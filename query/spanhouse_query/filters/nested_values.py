@@ -17,7 +17,7 @@ from opentelemetry.proto.common.v1.common_pb2 import AnyValue, ArrayValue, KeyVa
 NESTED_TYPES = ("a", "k")
 """The letters of their types in `attribute_types`."""
 
-Message = ArrayValue | KeyValueList
+type Message = ArrayValue | KeyValueList
 
 
 def nested_message(letter: str, text: str) -> Message:

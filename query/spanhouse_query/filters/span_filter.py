@@ -18,8 +18,8 @@ from spanhouse_query.store_access.reader import WITHIN_SHARD, Reader
 from spanhouse_query.store_access.roles import read_roles
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
 
-SpanKind = Literal["unspecified", "internal", "server", "client", "producer", "consumer"]
-SpanStatus = Literal["unset", "ok", "error"]
+type SpanKind = Literal["unspecified", "internal", "server", "client", "producer", "consumer"]
+type SpanStatus = Literal["unset", "ok", "error"]
 
 MAX_DURATION = LONGEST_DURATION
 _ANY_ID = f"(?:[0-9A-Za-z-]+|{re.escape(ID_PLACEHOLDER)})"

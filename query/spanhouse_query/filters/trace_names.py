@@ -2,7 +2,7 @@
 
 from typing import Literal
 
-Owner = Literal["root", "trace"]
+type Owner = Literal["root", "trace"]
 
 _OWNERS: tuple[Owner, ...] = ("root", "trace")
 # Fields of the whole trace, and an attribute of the Elastic Common Schema.

@@ -67,7 +67,7 @@ class Bindings:
         return f"{{{name}:{type_}}}"
 
 
-Bind = Callable[[str], str]
+type Bind = Callable[[str], str]
 
 
 def is_among_numbers(expression: str, numbers: Sequence[int], bind: Bindings) -> str:

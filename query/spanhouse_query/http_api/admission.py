@@ -4,7 +4,6 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from enum import Enum, auto
-from typing import TypeAlias
 
 from spanhouse_access.control import AccessControl
 from spanhouse_access.errors import AccessError, Forbidden, Unauthenticated
@@ -37,7 +36,7 @@ class Audience(Enum):
     """Those who may read the tenant of Spanhouse itself, whatever tenant the request names."""
 
 
-Permission: TypeAlias = Action | Audience
+type Permission = Action | Audience
 READING = (Action.READ, Audience.OPERATORS)
 """The permissions that everybody has while `access` is `open`."""
 

@@ -12,11 +12,13 @@ from spanhouse_access.control import AccessControl
 from spanhouse_access.identity import Identity
 from spanhouse_access.origin import Origin
 from spanhouse_access.roles import Action
+from spanhouse_runtime.type_aliases import resolve
 from starlette.responses import Response
 
 from spanhouse_query.config import QueryConfig
 from spanhouse_query.http_api.admission import (
     Admission,
+    Audience,
     Permission,
 )
 from spanhouse_query.http_api.parameters import Parameters
@@ -156,9 +158,9 @@ class Endpoint:
         if methods:
             self.methods, self.path = tuple(methods.split(",")), self.prefix + self.path
         self.pattern = re.sub(r"{.*?}", "{}", self.path)
-        if not isinstance(self.permission, Permission):
+        if not isinstance(self.permission, Action | Audience):
             raise TypeError(f"the endpoint {self.path} needs a permission")
-        signature = inspect.signature(self.handler, eval_str=True)
+        signature = inspect.signature(self.handler)
         *_, parameters = signature.parameters.values()
         self.parameters = parameters.annotation
         if self.response_model is None:
@@ -211,7 +213,7 @@ class Endpoint:
     def list_parameters(self) -> set[str]:
         """Names of the query parameters that a request may repeat."""
         fields = self.parameters.model_fields.items()
-        return {info.alias or name for name, info in fields if get_origin(info.annotation) is list}
+        return {info.alias or name for name, info in fields if get_origin(resolve(info.annotation)) is list}
 
     @property
     def hint(self) -> str:

@@ -16,7 +16,7 @@ from spanhouse_query.http_api.parameters import Duration, LinkParameters
 from spanhouse_query.http_api.shared_work import SharedWork
 
 # Waits for some seconds, and returns whether the service is stopping.
-StopsWithin = Callable[[float], Awaitable[bool]]
+type StopsWithin = Callable[[float], Awaitable[bool]]
 
 MEDIA_TYPES = {"text/event-stream": {"type": "string"}}
 # Proxies close connections that are silent for a minute, or for less.

@@ -10,6 +10,7 @@ from anyio import to_thread
 from pydantic import BaseModel
 from pydantic.json_schema import JsonSchemaMode, models_json_schema
 from spanhouse_access.roles import Action
+from spanhouse_runtime.type_aliases import inline_aliases
 from spanhouse_storage.tenant import DEFAULT_TENANT, OWN_TENANT, TENANT_HEADER, TENANT_PATTERN
 from starlette.responses import Response
 
@@ -94,7 +95,7 @@ def openapi_document(endpoints: Sequence[Endpoint], *, is_open: bool = True) -> 
         },
         "tags": [{"name": tag} for tag in TAGS],
         "paths": paths,
-        "components": {"schemas": definitions["$defs"], "securitySchemes": _SECURITY_SCHEMES},
+        "components": {"schemas": inline_aliases(definitions)["$defs"], "securitySchemes": _SECURITY_SCHEMES},
     }
 
 
@@ -177,7 +178,7 @@ def _error(status: int, model: type[BaseModel] | None) -> dict[str, Any]:
 
 
 def _parameters(endpoint: Endpoint) -> Iterator[dict[str, Any]]:
-    model = endpoint.parameters.model_json_schema()
+    model = inline_aliases(endpoint.parameters.model_json_schema())
     for name, declared in model.get("properties", {}).items():
         if name == BODY:
             continue

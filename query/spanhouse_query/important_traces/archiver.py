@@ -29,7 +29,7 @@ from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, r
 from spanhouse_query.traces.copies import OF_TRACES
 from spanhouse_query.traces.extent import bind_trace_ids
 
-ReadExamples = Callable[[QueryPool, int], Awaitable[Mapping[str, Collection[str]]]]
+type ReadExamples = Callable[[QueryPool, int], Awaitable[Mapping[str, Collection[str]]]]
 
 logger = logging.getLogger(__name__)
 

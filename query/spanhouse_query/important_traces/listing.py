@@ -1,9 +1,9 @@
 """Endpoint that lists important traces."""
 
 from collections import defaultdict
-from typing import get_args
 
 from pydantic import BaseModel, Field
+from spanhouse_runtime.type_aliases import literals
 from spanhouse_runtime.units import SECOND_NS
 from spanhouse_storage.span_columns import IS_ERROR, START_NS
 
@@ -70,7 +70,7 @@ async def important_traces(context: RequestContext, parameters: ImportantTracesP
     rows = await reader.rows(
         _IDS_SQL % (_OF_SERVICE if parameters.service else ""),
         range_parameters(parameters.range),
-        reasons=[parameters.reason] if parameters.reason else list(get_args(Reason)),
+        reasons=[parameters.reason] if parameters.reason else list(literals(Reason)),
         service=parameters.service or "",
         limit=parameters.limit + 1,
     )
@@ -84,7 +84,7 @@ async def important_traces(context: RequestContext, parameters: ImportantTracesP
             service=row["root"][0],
             operation=row["root"][1],
             start=str(row["start"]),
-            reasons=[reason for reason in get_args(Reason) if reason in reasons[row["id"]]],
+            reasons=[reason for reason in literals(Reason) if reason in reasons[row["id"]]],
             kept_until=str(row["start"] + context.settings.retention.important * SECOND_NS),
             **{name: row[name] for name in ("duration_ns", "spans", "errors")},
         )

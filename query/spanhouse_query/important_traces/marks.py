@@ -6,7 +6,7 @@ from typing import Literal, NamedTuple
 
 from spanhouse_query.store_access.reader import Reader
 
-Reason = Literal["pinned", "incident", "error", "failed", "slow"]
+type Reason = Literal["pinned", "incident", "error", "failed", "slow"]
 
 _MARKS_PER_INSERT = 500  # a server limits the length of a parameter
 _SELECT_SQL = """

@@ -1,10 +1,10 @@
 """Endpoints that say how long a trace stays, and pin or unpin it."""
 
 from contextlib import suppress
-from typing import get_args
 
 import anyio
 from pydantic import BaseModel, Field
+from spanhouse_runtime.type_aliases import literals
 from spanhouse_runtime.units import SECOND_NS
 from spanhouse_storage import QueryTooLarge, StoreError
 
@@ -82,7 +82,7 @@ async def _describe(context: RequestContext, extent: TraceExtent) -> TraceRetent
     return TraceRetention(
         trace_id=trace_id,
         kept_until=str(copy.start + retention.important * SECOND_NS),
-        reasons=[reason for reason in get_args(Reason) if reason in users],
+        reasons=[reason for reason in literals(Reason) if reason in users],
         pinned_by=users.get("pinned"),
         truncated=copy.spans >= limits.spans or records >= limits.records,
     )

@@ -8,7 +8,7 @@ from pydantic import Field
 
 from spanhouse_query.http_api.answers import Answer
 
-FindingType = Literal[
+type FindingType = Literal[
     "multiplied_retries",
     "tight_timeout",
     "abandoned_work",

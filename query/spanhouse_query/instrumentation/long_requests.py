@@ -78,7 +78,7 @@ WHERE {SPANS_IN_RANGE} AND service = {{service:String}} AND name = {{operation:S
 ORDER BY ts DESC, span LIMIT 1
 """
 
-_Row = Mapping[str, Any]
+type _Row = Mapping[str, Any]
 
 
 async def find_long_requests(context: RequestContext, window: TimeRange, service: str) -> list[Occurrence]:

@@ -13,7 +13,7 @@ from spanhouse_query.service_map.samples import list_calls, measure_callees, mea
 from spanhouse_query.service_map.selection import read_map_edges, with_former_name
 from spanhouse_query.service_map.service_map import MAX_DEPTH, build_edges
 from spanhouse_query.service_map.slowdowns import judge_map
-from spanhouse_query.service_map.topology.answer import Partition, Status, Topology
+from spanhouse_query.service_map.topology.answer import HealthStatus, Partition, Topology
 from spanhouse_query.service_map.topology.health import judge_errors, judge_latency, judge_region
 from spanhouse_query.service_map.topology.topology import TopologyParameters, topology
 from spanhouse_query.services.judgement import find_openings

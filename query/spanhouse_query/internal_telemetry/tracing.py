@@ -19,7 +19,7 @@ from spanhouse_query.tracer import tracer
 
 _propagator = TraceContextTextMapPropagator()
 
-RequestHandler = Callable[[Request], Awaitable[Response]]
+type RequestHandler = Callable[[Request], Awaitable[Response]]
 
 
 def instrument(handler: RequestHandler, route: str, metrics: QueryMetrics) -> RequestHandler:

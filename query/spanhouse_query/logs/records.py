@@ -21,7 +21,7 @@ from spanhouse_query.traces.resources import StoredResource, read_resources
 from spanhouse_query.traces.stored_spans import TypedAttributes
 
 RecordLimit = Annotated[int, Field(ge=1, le=5000, description="Maximum number of records.")]
-Severity = Literal["unspecified", "trace", "debug", "info", "warn", "error", "fatal"]
+type Severity = Literal["unspecified", "trace", "debug", "info", "warn", "error", "fatal"]
 
 _TRUNCATED = 8
 # A result is in memory several times on its way to the client, and a record can have many texts of 64 KiB.

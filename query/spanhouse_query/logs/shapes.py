@@ -6,7 +6,7 @@ A miner such as Drain depends on the order of its input, so collectors would dis
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from operator import itemgetter
-from typing import Any, TypeAlias
+from typing import Any
 
 from anyio import to_thread
 
@@ -15,8 +15,8 @@ from spanhouse_query.filters.values import Bindings, is_among_numbers
 from spanhouse_query.store_access.compute_budget import charge, check_deadline
 from spanhouse_query.store_access.reader import Reader
 
-Words: TypeAlias = tuple[str, ...]
-Shape: TypeAlias = dict[str, Any]
+type Words = tuple[str, ...]
+type Shape = dict[str, Any]
 
 MAX_SHAPES = 20_000
 _MIN_VALUES = 4

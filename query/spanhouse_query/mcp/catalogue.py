@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from pydantic import ValidationError
+from spanhouse_runtime.type_aliases import inline_aliases
 from spanhouse_storage import StoreError
 
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -49,7 +50,7 @@ class Tool:
 
     def schema(self) -> dict[str, Any]:
         """Return a short and flat JSON schema. It counts against the context of every conversation."""
-        schema = self.model.model_json_schema()
+        schema = inline_aliases(self.model.model_json_schema())
         properties = {
             name: {key: field[key] for key in _SCHEMA_KEYS if field.get(key)}
             for name, field in schema["properties"].items()

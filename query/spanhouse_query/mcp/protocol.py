@@ -14,7 +14,7 @@ from starlette.types import Message
 
 from spanhouse_query.mcp.catalogue import INSTRUCTIONS, TOOLS, ToolResult
 
-CallTool = Callable[[str, dict[str, Any]], Awaitable[ToolResult]]
+type CallTool = Callable[[str, dict[str, Any]], Awaitable[ToolResult]]
 
 _VERSION = version("spanhouse")
 _READ_ONLY = types.ToolAnnotations(read_only_hint=True)

@@ -12,7 +12,7 @@ from spanhouse_query.filters import FilterError, parse
 from spanhouse_query.traces.calls import Call
 from spanhouse_query.traces.normalization import omit_columns
 
-Json = Mapping[str, Any]
+type Json = Mapping[str, Any]
 
 MAX_FILTER_LENGTH = 1500
 """Filters may be longer than other text, because a part of one is useless."""

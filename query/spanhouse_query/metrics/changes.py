@@ -2,7 +2,7 @@
 
 import json
 from collections.abc import Iterator, Sequence
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 from anyio import to_thread
 from spanhouse_runtime.units import MILLISECOND_NS
@@ -14,7 +14,7 @@ from spanhouse_query.metrics.series.prometheus_names import label_name, promethe
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import TimeRange
 
-Row: TypeAlias = dict[str, Any]
+type Row = dict[str, Any]
 
 SECONDS_BY_UNIT = {"s": 1.0, "seconds": 1.0, "ms": 1e-3, "milliseconds": 1e-3, "us": 1e-6, "ns": 1e-9}
 BYTES = ("By", "bytes")
@@ -114,7 +114,7 @@ class MetricChange(NamedTuple):
     factor: float
 
 
-Totals: TypeAlias = dict[Measure, tuple[list[Row], list[Row]]]
+type Totals = dict[Measure, tuple[list[Row], list[Row]]]
 """A row for each series of a measure, in the first and in the second period."""
 
 

@@ -1,9 +1,8 @@
 """The endpoint for the pods of a service."""
 
-from typing import get_args
-
 from pydantic import Field
 from spanhouse_access.roles import Action
+from spanhouse_runtime.type_aliases import literals
 from spanhouse_runtime.units import DAY_NS
 
 from spanhouse_query.http_api.answers import Answer, Limit
@@ -48,7 +47,7 @@ async def list_pods(context: RequestContext, parameters: PodsParameters) -> Pods
 
 def _rank(pod: Pod) -> tuple[bool, bool, int, str]:
     has_restarted = any(container.recent_restarts for container in pod.containers)
-    return pod.state == "gone", not has_restarted, get_args(State).index(pod.state), pod.name
+    return pod.state == "gone", not has_restarted, literals(State).index(pod.state), pod.name
 
 
 ENDPOINTS = [

@@ -15,7 +15,7 @@ from spanhouse_query.store_access.ownership import ENVIRONMENT_SQL
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import SENDERS_OF_RANGE, SPANS_IN_RANGE, TimeRange, range_parameters
 
-State = Literal["failed", "not_ready", "pending", "unknown", "running", "ready", "succeeded", "gone"]
+type State = Literal["failed", "not_ready", "pending", "unknown", "running", "ready", "succeeded", "gone"]
 
 _PHASES: Mapping[float | None, State] = {1: "pending", 2: "running", 3: "succeeded", 4: "failed"}
 _PHASE, _READY, _RESTARTS = "k8s.pod.phase", "k8s.container.ready", "k8s.container.restarts"

@@ -9,8 +9,8 @@ from spanhouse_query.service_map.peer_calls import CallTotals
 from spanhouse_query.services.percentiles import Latency
 from spanhouse_query.store_access.reader import Meta
 
-State = Literal["stalled", "behind", "growing", "ok", "unknown"]
-NoEstimate = Literal["no_producers", "no_consumers", "no_wait_times", "more_received", "temporary"]
+type State = Literal["stalled", "behind", "growing", "ok", "unknown"]
+type NoEstimate = Literal["no_producers", "no_consumers", "no_wait_times", "more_received", "temporary"]
 
 
 class Producer(CallTotals):

@@ -20,7 +20,7 @@ from spanhouse_query.service_map.peer_calls import Timeline
 from spanhouse_query.service_map.rollup import EdgeQuery
 from spanhouse_query.store_access.time_range import TimeRange
 
-Floats = NDArray[np.float64]
+type Floats = NDArray[np.float64]
 
 _TOTALS = EdgeQuery(("stored", "calls", "errors", "named", "found", *LATENCIES, "first", "last"))
 _STEPS = EdgeQuery(("stored", "calls", "gap_ns"), start="unit_start")

@@ -16,15 +16,16 @@ Edges do not say whether a job or a request has made a call. So the jobs of a se
 from collections import defaultdict
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
-from typing import NamedTuple, get_args
+from typing import NamedTuple
 
 from spanhouse_calls import EdgeTable
 from spanhouse_calls.edges import EdgeKey, NodeType
+from spanhouse_runtime.type_aliases import literals
 
 from spanhouse_query.store_access.check_spans import AGENT_SERVICE
 from spanhouse_query.thresholds import FAILING_RATIO
 
-_NAMED_TYPES = get_args(NodeType)
+_NAMED_TYPES = literals(NodeType)
 MEASURES = ("calls", "errors", "named", "found")
 # A few missing parents are lost or still on their way. More of them belong to a caller without spans, such as a proxy.
 _MAX_LOST_PARENTS = 0.1
@@ -105,7 +106,7 @@ class Entrances:
 
     def __init__(self, work: Mapping[str, Work], table: EdgeTable) -> None:
         self._work = defaultdict(Work, work)
-        rows = map(_Calls, table.edges(), *(table.counts[name].tolist() for name in MEASURES))
+        rows = map(_Calls, table.edges(), *(table.counts[name].tolist() for name in MEASURES), strict=True)
         # In the hours that release 0.4.0 rolls up, the second row of a call through sidecars has lost its client.
         self._rows = [row for row in rows if row.edge.client or row.edge.client_type not in _NAMED_TYPES]
         self._clients = self._find_clients()

@@ -38,7 +38,7 @@ _TABLES = {MINUTE_TIER: MINUTES, HOUR_TIER: HOURS, DAY_TIER: DAYS}
 _VERSION_TABLES = [name for table in _TABLES.values() for name in (table.edges, table.copies)]
 # Versions of the edges in minutes, hours or days, with the start of these in unix seconds. `rows` counts the
 # announced edges and the row that activates them; it is 0 if unknown.
-Units = NDArray[np.void]
+type Units = NDArray[np.void]
 _VERSION = np.dtype([("start", "<u4"), ("stamp", "<u8"), ("version", "<u8"), ("rows", "<u8")])
 _NO_UNITS = np.empty(0, _VERSION)
 # The versions of minutes are spread over the table of edges. In longer ranges, most of them only show whether hours are

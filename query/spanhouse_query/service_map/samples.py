@@ -2,7 +2,6 @@
 
 from collections.abc import Mapping
 from functools import partial
-from typing import TypeAlias
 
 import numpy as np
 from anyio import to_thread
@@ -25,7 +24,7 @@ from spanhouse_query.thresholds import Sample
 
 _CALLS = EdgeQuery(("stored", "calls", "errors", *LATENCIES))
 
-MapSamples: TypeAlias = Mapping[Place | EdgeKey, Sample]
+type MapSamples = Mapping[Place | EdgeKey, Sample]
 
 
 def measure_map(requests: EdgeTable, edges: EdgeTable) -> MapSamples:
@@ -60,7 +59,7 @@ def _list_samples(table: EdgeTable, side: str) -> list[Sample]:
     p95 = [value if n else None for value, n in zip(values, sketches.n.tolist(), strict=True)]
     intervals = np.stack(list(percentile_intervals(side, sketches).values()), axis=1)
     counts = (table.counts[name].tolist() for name in ("stored", "calls", "errors"))
-    return list(map(Sample, *counts, p95, intervals.tolist()))
+    return list(map(Sample, *counts, p95, intervals.tolist(), strict=True))
 
 
 async def read_usual_samples(context: RequestContext, window: TimeRange) -> MapSamples:

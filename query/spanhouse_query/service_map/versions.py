@@ -67,7 +67,7 @@ class Versions(BaseModel):
 
 
 # By service and window.
-ServiceVersions = Mapping[str, Mapping[str, list[str]]]
+type ServiceVersions = Mapping[str, Mapping[str, list[str]]]
 
 
 def versions_of(edge: Edge, versions: ServiceVersions, window: Literal["before", "after"]) -> Versions:

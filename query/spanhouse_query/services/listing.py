@@ -3,10 +3,11 @@
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, get_args
+from typing import Any
 
 from anyio import to_thread
 from spanhouse_runtime.concurrently import run_both
+from spanhouse_runtime.type_aliases import literals
 from spanhouse_runtime.units import DAY_NS, HOUR_NS, MINUTE_NS
 
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -142,7 +143,7 @@ class Listing:
         return self.roles.of(key) if self._subject.by == "span" else "request"
 
     def _rank(self, entry: Entry) -> tuple[int, int, float]:
-        return get_args(OperationRole).index(self.role_of(entry.key)), *rank(entry.observation, entry.marks or [])
+        return literals(OperationRole).index(self.role_of(entry.key)), *rank(entry.observation, entry.marks or [])
 
     def _mark(
         self,

@@ -2,15 +2,16 @@
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field
-from typing import Literal, get_args
+from typing import Literal
 
+from spanhouse_runtime.type_aliases import literals
 from spanhouse_runtime.units import DAY_NS, MINUTE_NS
 
 from spanhouse_query.services.rates import MIN_SILENCE, is_absence_significant
 from spanhouse_query.services.totals import Totals
 from spanhouse_query.thresholds import Judgement
 
-Mark = Literal["failing", "silent", "slower", "new"]
+type Mark = Literal["failing", "silent", "slower", "new"]
 """The worst first."""
 
 RECENT = DAY_NS
@@ -83,7 +84,7 @@ def find_marks(observation: Observation, periods: Periods, *, can_be_silent: boo
 
 def rank(observation: Observation, marks: list[Mark]) -> tuple[int, float]:
     """Return a key that sorts by the worst mark and its extent. Without marks, the failed requests count."""
-    order: tuple[Mark, ...] = get_args(Mark)
+    order: tuple[Mark, ...] = literals(Mark)
     current, (failure, slowdown) = observation.current, observation.judgement
     extent = current.errors if current else 0
     match marks:

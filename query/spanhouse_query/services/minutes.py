@@ -45,7 +45,7 @@ _OPERATIONS = Summary(
 _REQUESTS = replace(
     _OPERATIONS, keys=(("service", "r.service"), ("operation", "r.request"), ("kind", "r.kind")), where="entry"
 )
-Grouping = Literal["service", "span", "request"]
+type Grouping = Literal["service", "span", "request"]
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,7 +9,7 @@ from spanhouse_query.services.rollups import RED_TABLES, RedSource
 from spanhouse_query.services.totals import Key, Subject
 from spanhouse_query.store_access.reader import Reader
 
-OperationRole = Literal["request", "call", "step"]
+type OperationRole = Literal["request", "call", "step"]
 """In the order of lists."""
 
 

@@ -54,7 +54,7 @@ WHERE position > 0 AND if(is_earlier, minute >= time[1], minute < time[2] OR min
 GROUP BY name, span_kind, r.operation
 """
 
-_Row = Mapping[str, Any]
+type _Row = Mapping[str, Any]
 
 
 @dataclass(frozen=True, slots=True)

@@ -206,6 +206,7 @@ def _build_totals(columns: Columns, sketches: Sketches, by_step: NDArray[Any], a
         [build_latency(values, n, largest, SKETCH_ERROR) for values, n, largest in latencies],
         np.stack(list(percentile_intervals("", sketches).values()), axis=1).tolist(),
         _compute_apdex(sketches, apdex_t),
+        strict=True,
     )
     return list(totals)
 

@@ -6,7 +6,7 @@ from spanhouse_storage import Retention
 
 from spanhouse_query.store_access.time_range import format_instant
 
-DataKind = Literal[
+type DataKind = Literal[
     "spans", "logs", "points", "summaries", "log counts", "important", "hours", "days", "alerts", "audit"
 ]
 

@@ -4,11 +4,12 @@ import time
 from collections.abc import Awaitable, Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Any, Literal, get_args
+from typing import Any, Literal
 
 from opentelemetry import trace
 from pydantic import BaseModel, Field
 from spanhouse_calls.qualified_names import is_qualified
+from spanhouse_runtime.type_aliases import literals
 from spanhouse_runtime.units import MILLISECOND_NS, SECOND_NS
 from spanhouse_storage import QueryPool, Retention, Store
 from spanhouse_storage.cluster.layout import MAX_REPLICA_DELAY
@@ -314,7 +315,7 @@ class Reader:
     def record_tier(self, name: TierName) -> None:
         """Remember that a rollup was read, for the metadata of the response."""
         if name not in self.tiers_read:
-            self.tiers_read = sorted([*self.tiers_read, name], key=get_args(TierName).index)
+            self.tiers_read = sorted([*self.tiers_read, name], key=literals(TierName).index)
 
     def kept_from(self, kind: DataKind) -> int:
         """Return the time before which some data may be deleted, by its age or for space, in nanoseconds since 1970."""

@@ -46,8 +46,8 @@ _MAX_OMITTED_SHARE, _MAX_GRAPHQL_ERROR_SHARE = 0.1, 0.01
 # As in budget.rs. With fewer names, `(id)` is a part of a real one, such as `findById(id)`.
 _SMALLEST_BUDGET = 200
 
-_Row = Mapping[str, Any]
-ByEnvironment = Mapping[str, int]
+type _Row = Mapping[str, Any]
+type ByEnvironment = Mapping[str, int]
 """The start of a day in unix seconds, or NEVER, for each environment."""
 
 

@@ -12,7 +12,7 @@ from spanhouse_storage import Retention
 
 from spanhouse_query.store_access.time_range import TimeRange
 
-TierName = Literal["raw", "minute", "five_minutes", "hour", "day"]
+type TierName = Literal["raw", "minute", "five_minutes", "hour", "day"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,7 +38,7 @@ class TierRange:
     range: TimeRange
 
 
-TierPredicate = Callable[[Tier, int], bool]
+type TierPredicate = Callable[[Tier, int], bool]
 
 
 def retention_start(tier: Tier, retention: Retention, now: int) -> int:

@@ -73,7 +73,7 @@ class Call(NamedTuple):
 
 
 NO_CALL = Call()
-Calls = Mapping[str, Call]
+type Calls = Mapping[str, Call]
 """Calls by span id."""
 
 

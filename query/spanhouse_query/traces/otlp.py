@@ -14,7 +14,7 @@ from spanhouse_query.traces.resources import ResourceGroup, group_by_resource, r
 from spanhouse_query.traces.span_ranges import RANGE_BYTES, SMALL_TRACE, SpanRange, split_spans
 from spanhouse_query.traces.stored_spans import Event, Link, StoredSpan
 
-Encoder = Callable[[Sequence[ResourceGroup]], bytes]
+type Encoder = Callable[[Sequence[ResourceGroup]], bytes]
 
 # So many spans are encoded on the event loop, which takes a few milliseconds. More are encoded in a thread.
 MAX_ON_EVENT_LOOP = 100

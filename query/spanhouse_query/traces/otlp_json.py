@@ -10,7 +10,7 @@ from opentelemetry.proto.common.v1.common_pb2 import AnyValue, ArrayValue, KeyVa
 from spanhouse_query.traces.resources import ResourceGroup, StoredResource
 from spanhouse_query.traces.stored_spans import Event, Link, Scope, StoredSpan, TypedAttributes
 
-Json = dict[str, Any]
+type Json = dict[str, Any]
 _SPANS_AT_ONCE = 50
 
 

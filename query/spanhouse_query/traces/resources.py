@@ -66,7 +66,7 @@ async def read_span_resources(context: RequestContext, spans: Iterable[StoredSpa
 
 
 # A resource and its spans by instrumentation scope, like ResourceSpans in OTLP.
-ResourceGroup = tuple[StoredResource, list[tuple[Scope, list[StoredSpan]]]]
+type ResourceGroup = tuple[StoredResource, list[tuple[Scope, list[StoredSpan]]]]
 
 
 def group_by_resource(spans: Sequence[StoredSpan], resources: Mapping[int, StoredResource]) -> list[ResourceGroup]:

@@ -19,7 +19,7 @@ from spanhouse_query.store_access.reader import SMALL_READ
 from spanhouse_query.traces.extent import ALL_COLUMNS, TraceExtent
 from spanhouse_query.traces.span_ranges import SMALL_TRACE, SpanRange, range_condition
 
-Pairs = list[tuple[str, str]]
+type Pairs = list[tuple[str, str]]
 
 
 class TypedAttributes(NamedTuple):

@@ -13,7 +13,7 @@ from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import DAYS_OF_LONG_SPANS, MAX_INT64, MAX_STORED_TIME, TimeRange
 from spanhouse_query.traces.extent import CORRECTED_SPANS, TRACE_ID_IN, TRUNCATED_SPANS, TraceExtent, bind_trace_ids
 
-Sort = Literal["recent", "duration", "errors", "spans"]
+type Sort = Literal["recent", "duration", "errors", "spans"]
 _SORT_COLUMNS = {"recent": "start", "duration": "duration_ns", "errors": "errors", "spans": "spans"}
 _MAX_DAY = 65_535
 

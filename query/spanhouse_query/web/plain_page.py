@@ -66,7 +66,7 @@ def _sampling_note(sampling: Sampling | None, unit: str) -> str:
     )
 
 
-Column = tuple[str, Callable[[Any], str]]
+type Column = tuple[str, Callable[[Any], str]]
 
 
 def _table(columns: list[Column], rows: list[Any]) -> str:

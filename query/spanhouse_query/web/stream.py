@@ -26,8 +26,8 @@ from spanhouse_query.http_api.event_stream import (
 from spanhouse_query.store_access.damage import summarize_damage
 
 # Returns a number that changes with each insert. It exists if only this process inserts.
-CountInserts = Callable[[], int]
-Freshness = dict[str, str | None]
+type CountInserts = Callable[[], int]
+type Freshness = dict[str, str | None]
 
 _INTERVAL = 1.0
 _MAX_TENANTS = 1000

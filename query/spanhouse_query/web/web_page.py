@@ -14,7 +14,7 @@ from spanhouse_query.web.assets import Assets
 from spanhouse_query.web.manual import manual_routes
 from spanhouse_query.web.path_prefix import PAGE_ROUTE, add_prefix
 
-ErrorHandler = Callable[[Request, Exception], Awaitable[Response]]
+type ErrorHandler = Callable[[Request, Exception], Awaitable[Response]]
 
 BUILD_DIRECTORY = Path(__file__).parents[1] / "static"
 # Paths that the page handles itself (ui/src/app.tsx). All return the same document.

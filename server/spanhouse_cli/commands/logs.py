@@ -25,7 +25,7 @@ _ANSWER_AFTER = "1s"
 # A search finds the newest records first, so that it can print them in order only at its end.
 _MAX_PREVIEWS = 10
 _INTERRUPTED = 130
-Record = Mapping[str, Any]
+type Record = Mapping[str, Any]
 
 
 @click.command(cls=GroupedCommand, epilog=EXAMPLES)

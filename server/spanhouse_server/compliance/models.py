@@ -5,8 +5,8 @@ from typing import Literal, NamedTuple
 from pydantic import BaseModel, Field
 from spanhouse_query.http_api.answers import Answer
 
-ItemId = Literal["login", "tls", "retention", "privacy_rules", "token_expiry", "audit_log", "personal_data"]
-State = Literal["passed", "failed", "unknown"]
+type ItemId = Literal["login", "tls", "retention", "privacy_rules", "token_expiry", "audit_log", "personal_data"]
+type State = Literal["passed", "failed", "unknown"]
 
 TITLES: dict[ItemId, str] = {
     "login": "Login",

@@ -2,14 +2,13 @@
 
 import re
 from ipaddress import IPv4Network, IPv6Network, ip_network
-from typing import TypeAlias
 from urllib.parse import urlsplit
 
 from spanhouse_server.configuration.address import Address
 from spanhouse_server.configuration.option_types import HTTP_URL, OptionType
 
-GroupRoles: TypeAlias = tuple[tuple[str, tuple[str, ...]], ...]
-Networks: TypeAlias = tuple[IPv4Network | IPv6Network, ...]
+type GroupRoles = tuple[tuple[str, tuple[str, ...]], ...]
+type Networks = tuple[IPv4Network | IPv6Network, ...]
 
 _WORD = r"""[^\s,="']+"""
 _GROUP_ROLES = re.compile(rf"""("[^"]+"|'[^']+'|{_WORD})=({_WORD}(?:,\s*{_WORD})*)(?:[\s,]+|$)""")

@@ -2,7 +2,7 @@
 
 import secrets
 from collections.abc import Awaitable, Callable, Mapping
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 from spanhouse_collector import Collector
 from spanhouse_collector.admission.authentication import AUTHORIZATION, EnrolledAgent
@@ -16,7 +16,7 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 if TYPE_CHECKING:
     from spanhouse_monitors.primary.group import Group
 
-Handler: TypeAlias = Callable[[Request], Awaitable[Response]]
+type Handler = Callable[[Request], Awaitable[Response]]
 
 
 class RoutesMiddleware:

@@ -24,7 +24,7 @@ _TLS_CLOSE_TIMEOUT = 0.3
 # Less than the second after which uvicorn cancels the requests at a shutdown, and logs a traceback for each.
 _UNREAD_RESPONSE_TIMEOUT = 0.8
 
-_Rejection = tuple[int, str]
+type _Rejection = tuple[int, str]
 _INVALID: _Rejection = 400, "this is not a valid HTTP/1.1 request"
 # By the first bytes of the connection.
 _OTHER_PROTOCOLS: dict[bytes, _Rejection] = {

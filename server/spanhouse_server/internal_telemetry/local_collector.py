@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Callable, Coroutine
 from typing import Any
 
-AcceptRequest = Callable[[bytes], Coroutine[Any, Any, None]]
+type AcceptRequest = Callable[[bytes], Coroutine[Any, Any, None]]
 
 
 class LocalCollector:

@@ -26,9 +26,9 @@ from prometheus_client.metrics_core import Metric as Family
 
 SCOPE = "spanhouse"
 
-Labels = tuple[tuple[str, str], ...]
+type Labels = tuple[tuple[str, str], ...]
 # The samples of a series, by the suffix of their name (such as `_bucket`) and by upper bound ("" for other samples).
-Series = dict[str, dict[str, float]]
+type Series = dict[str, dict[str, float]]
 
 _UCUM_UNITS = {"seconds": "s", "bytes": "By", "ratio": "1"}
 

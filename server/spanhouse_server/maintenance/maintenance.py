@@ -24,9 +24,9 @@ from spanhouse_server.configuration.settings import Settings
 
 logger = logging.getLogger("spanhouse")
 
-Report = Callable[[str], None]
+type Report = Callable[[str], None]
 """Takes a sentence that describes the progress. Any thread may call it."""
-Work = Callable[[Report], Awaitable[BaseModel]]
+type Work = Callable[[Report], Awaitable[BaseModel]]
 
 _EVENT_STREAM = "text/event-stream"
 PROGRESS_MEDIA_TYPES = {_EVENT_STREAM: {"type": "string"}}

@@ -16,8 +16,8 @@ from spanhouse_query.traces.resources import StoredResource, read_resources
 from spanhouse_query.traces.stored_spans import TypedAttributes
 from spanhouse_runtime.units import DAY_NS, HOUR_NS, MINUTE_NS
 
-Place = Literal["span", "log", "metric", "resource"]
-Values = dict[tuple[Place, str], list[str]]
+type Place = Literal["span", "log", "metric", "resource"]
+type Values = dict[tuple[Place, str], list[str]]
 """Values as text, by their place and the name that rules use for them."""
 
 _MAX_ITEMS = 500

@@ -10,6 +10,7 @@ import pytest
 from pydantic import BaseModel
 from spanhouse_alerting.commits.quotes import DETAILS, FILTERS, LISTS, QUOTING_KINDS, SENTENCES
 from spanhouse_alerting.service import RECORD_TYPES
+from spanhouse_runtime.type_aliases import resolve
 
 # The fields that stay, by class. docs/operate/delete.md tells users what remains.
 IDS = {
@@ -99,6 +100,7 @@ SAFE_FIELDS = {
 
 def leaf_types(annotation):
     """Yield the types in an annotation, without containers. A literal has no text that could be a quote."""
+    annotation = resolve(annotation)
     if get_origin(annotation) is None:
         yield annotation
     elif get_origin(annotation) not in (Literal, ClassVar):

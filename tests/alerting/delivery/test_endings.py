@@ -2,11 +2,11 @@
 
 import logging
 from dataclasses import replace
-from typing import get_args
 
 import pytest
 from spanhouse_alerting.alert import ENDINGS, Resolution
 from spanhouse_alerting.templates import notification_data
+from spanhouse_runtime.type_aliases import literals
 
 from tests.alerting.delivery.recipients import NOW, TEMPLATES, alert, notification, send
 
@@ -16,7 +16,7 @@ TEXT = "ended because its host was removed"
 
 
 def test_each_resolution_but_a_recovery_has_words():
-    assert set(get_args(Resolution)) - ENDINGS.keys() == {"recovered"}
+    assert set(literals(Resolution)) - ENDINGS.keys() == {"recovered"}
 
 
 @pytest.mark.slow

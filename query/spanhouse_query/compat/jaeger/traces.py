@@ -23,7 +23,7 @@ from spanhouse_query.traces.resources import StoredResource, read_span_resources
 from spanhouse_query.traces.span_ranges import SMALL_TRACE, split_spans
 from spanhouse_query.traces.stored_spans import StoredSpan, TypedAttributes
 
-Json = dict[str, Any]
+type Json = dict[str, Any]
 # Larger integers are text: JavaScript could not represent them exactly.
 _MAX_SAFE_INTEGER = (1 << 53) - 1
 # By the bits of the column `marks`.

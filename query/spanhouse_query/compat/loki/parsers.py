@@ -199,4 +199,4 @@ class CapturedText:
         return f"extractGroups({text}, {self.line.statement.bind(self.captures.regex)})"
 
 
-ParsedText = JsonText | StoredJson | LogfmtText | CapturedText
+type ParsedText = JsonText | StoredJson | LogfmtText | CapturedText

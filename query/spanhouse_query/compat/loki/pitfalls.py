@@ -35,7 +35,7 @@ _SAMPLE_RECORDS = 1000
 _MAX_NAMES = 3
 _JSON_SEPARATOR = re.compile(r'(?<="): ?|, ?(?=")')
 
-_Condition = Matcher | syntax.LineFilter
+type _Condition = Matcher | syntax.LineFilter
 
 
 def guess_pitfalls(tree: nodes.Expr) -> list[str]:

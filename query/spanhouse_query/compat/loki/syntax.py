@@ -6,8 +6,8 @@ from typing import Literal, NamedTuple
 from spanhouse_query.compat.loki.templates import LineTemplate
 from spanhouse_query.metrics.series import Matcher
 
-Unit = Literal["number", "duration", "bytes"]
-JsonPath = tuple[str | int, ...]
+type Unit = Literal["number", "duration", "bytes"]
+type JsonPath = tuple[str | int, ...]
 
 
 class IpRange(NamedTuple):
@@ -122,9 +122,10 @@ class Unwrap:
     unit: Unit
 
 
+# `isinstance` needs these two as plain unions.
 LabelFilter = Matcher | Comparison | IpFilter | Connective
 Parser = Json | Logfmt | Captures | Unpack
-Stage = LabelFilter | LineFilter | Parser | Decolorize | LineFormat | LabelFormat | Drop | Keep | Unwrap
+type Stage = LabelFilter | LineFilter | Parser | Decolorize | LineFormat | LabelFormat | Drop | Keep | Unwrap
 
 
 @dataclass(frozen=True, slots=True)

@@ -21,7 +21,7 @@ from spanhouse_query.metrics.promql.operators.elementwise import ARITHMETIC, COM
 from spanhouse_query.metrics.promql.parser import selectors_in, walk
 from spanhouse_query.metrics.series import Selector
 
-Language = Literal["promql", "logql"]
+type Language = Literal["promql", "logql"]
 
 LOG_RANGE = "__logql__"
 _SELECTOR = re.compile(rf'{LOG_RANGE}\{{call="(\w*)",labels="[\w,]*"\}}')

@@ -2,7 +2,7 @@
 
 import logging
 from functools import partial
-from typing import Literal, TypeAlias
+from typing import Literal
 
 import orjson
 from pydantic import BaseModel
@@ -20,9 +20,7 @@ from spanhouse_query.store_access.compute_budget import ComputationTooLarge, Too
 
 _log = logging.getLogger(__name__)
 
-ErrorType: TypeAlias = Literal[
-    "bad_data", "execution", "timeout", "unavailable", "internal", "unauthorized", "forbidden"
-]
+type ErrorType = Literal["bad_data", "execution", "timeout", "unavailable", "internal", "unauthorized", "forbidden"]
 _REFUSALS: dict[int, ErrorType] = {401: "unauthorized", 403: "forbidden"}
 
 

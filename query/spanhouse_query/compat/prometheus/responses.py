@@ -58,7 +58,7 @@ def range_response(matrix: Matrix, steps: Steps) -> dict[str, Any]:
         series: dict[str, Any] = {"metric": matrix.labels[row]}
         if places.size:
             texts = format_numbers(matrix.values[row, places])
-            pairs = map(add, prefixes[places].tolist(), texts)
+            pairs = map(add, prefixes[places].tolist(), texts, strict=True)
             series["values"] = orjson.Fragment("[" + '"],'.join(pairs) + '"]]')
         cells = range(row * steps.count, (row + 1) * steps.count)
         pairs_of_row = [[timestamps[step], histograms[cell]] for step, cell in enumerate(cells) if cell in histograms]

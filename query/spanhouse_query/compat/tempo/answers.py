@@ -7,7 +7,7 @@ from pydantic import BaseModel, Field
 from spanhouse_query.filters.nested_values import NESTED_TYPES
 from spanhouse_query.traces.otlp_json import to_json_value
 
-AnyValue = dict[Literal["stringValue", "intValue", "doubleValue", "boolValue", "arrayValue", "kvlistValue"], Any]
+type AnyValue = dict[Literal["stringValue", "intValue", "doubleValue", "boolValue", "arrayValue", "kvlistValue"], Any]
 
 
 def any_value(typed_value: str) -> AnyValue:

@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 
 from spanhouse_query.filters.traceql.queries import ArithmeticOperator, Threshold, Top
 
-_Values = NDArray[np.float64]
+type _Values = NDArray[np.float64]
 # Label of an ungrouped series. It does not tell series apart.
 _NAME = "__name__"
 _NO_LABELS: frozenset[tuple[str, str]] = frozenset()

@@ -21,7 +21,7 @@ _CALCULATIONS = {
 _HEX_COLOUR = re.compile(r"#([0-9a-f]{2})([0-9a-f]{2})([0-9a-f]{2})|#([0-9a-f])([0-9a-f])([0-9a-f])")
 _RGB_COLOUR = re.compile(r"rgba?\( *(\d{1,3}) *, *(\d{1,3}) *, *(\d{1,3})")
 
-Step = tuple[float | None, str]
+type Step = tuple[float | None, str]
 """The lower limit and the colour of a threshold."""
 
 

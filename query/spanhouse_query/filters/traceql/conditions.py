@@ -7,7 +7,9 @@ The precedence of operators is that of Tempo. From loose to tight: && and || (al
 import math
 from collections.abc import Callable, Mapping
 from operator import add, eq, ge, gt, le, lt, mul, ne, sub, truediv
-from typing import Any, cast, get_args
+from typing import Any, cast
+
+from spanhouse_runtime.type_aliases import literals
 
 from spanhouse_query.filters.ast import (
     IS_ROOT,
@@ -57,7 +59,7 @@ WORDS = {
     "maxInt": Literal("number", (1 << 63) - 1),
     **{word: Literal("word", word) for word in (*STATUSES, *KINDS)},
 }
-_OPERATORS: tuple[Operator, ...] = get_args(Operator)
+_OPERATORS: tuple[Operator, ...] = literals(Operator)
 _COMPARISONS: Mapping[Operator, Callable[[Any, Any], bool]] = {"=": eq, "!=": ne, "<": lt, "<=": le, ">": gt, ">=": ge}
 _MIRROR_IMAGES: Mapping[Operator, Operator] = {"<": ">", ">": "<", "<=": ">=", ">=": "<="}
 _ARITHMETIC = {"+": 0, "-": 0, "*": 1, "/": 1, "%": 1}
@@ -72,7 +74,7 @@ ARITHMETIC_FUNCTIONS: Mapping[str, Callable[[float, float], float]] = {
 # Calculations with fields and attributes; those with constants alone are not limited.
 _MAX_CALCULATIONS = 50
 
-Operand = Literal | Field | Attribute | Calculation | Node
+type Operand = Literal | Field | Attribute | Calculation | Node
 
 
 class Conditions:

@@ -12,7 +12,9 @@ operand    = "(" pipeline ")" | "(" arithmetic ")" | number
 from collections.abc import Iterator
 from dataclasses import replace
 from itertools import islice, pairwise, takewhile
-from typing import cast, get_args
+from typing import cast
+
+from spanhouse_runtime.type_aliases import literals
 
 from spanhouse_query.filter_error import FilterError
 from spanhouse_query.filters.ast import (
@@ -57,9 +59,9 @@ from spanhouse_query.filters.traceql.queries import (
     Top,
 )
 
-_METRICS: tuple[MetricFunction, ...] = get_args(MetricFunction)
-_AGGREGATES: tuple[Function, ...] = get_args(Function)
-_NUMBERINGS: tuple[Numbering, ...] = get_args(Numbering)
+_METRICS: tuple[MetricFunction, ...] = literals(MetricFunction)
+_AGGREGATES: tuple[Function, ...] = literals(Function)
+_NUMBERINGS: tuple[Numbering, ...] = literals(Numbering)
 _COMPARISONS = (*EQUALITY, *ORDER)
 _MAX_CONDITIONS = 100
 _MAX_STAGES = 20

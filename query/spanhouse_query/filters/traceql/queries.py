@@ -5,8 +5,8 @@ from typing import Literal
 
 from spanhouse_query.filters.ast import Attribute, Field, Node, Operator
 
-Numbering = Literal["nestedSetParent", "nestedSetLeft", "nestedSetRight"]
-MetricFunction = Literal[
+type Numbering = Literal["nestedSetParent", "nestedSetLeft", "nestedSetRight"]
+type MetricFunction = Literal[
     "rate",
     "count_over_time",
     "sum_over_time",
@@ -17,7 +17,7 @@ MetricFunction = Literal[
     "histogram_over_time",
     "compare",
 ]
-ArithmeticOperator = Literal["+", "-", "*", "/"]
+type ArithmeticOperator = Literal["+", "-", "*", "/"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,4 +102,4 @@ class MetricsCalculation:
     stages: tuple[Top | Threshold, ...] = ()
 
 
-MetricsOperand = MetricsQuery | MetricsCalculation | float
+type MetricsOperand = MetricsQuery | MetricsCalculation | float

@@ -15,7 +15,7 @@ from spanhouse_query.metrics.series.samples import Samples
 from spanhouse_query.metrics.series.source import WindowQuery
 from spanhouse_query.metrics.series.steps import Steps
 
-Bools = NDArray[np.bool_]
+type Bools = NDArray[np.bool_]
 
 RATES = frozenset({"rate", "increase"})
 GROWTH_FUNCTIONS = RATES | {"present_over_time"}

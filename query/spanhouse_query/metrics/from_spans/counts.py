@@ -45,8 +45,8 @@ from spanhouse_query.service_map.rollup import EdgeQuery
 from spanhouse_query.services.rollups import select_red_source
 from spanhouse_query.store_access.reader import NodeNames, Reader
 
-Floats = NDArray[np.float64]
-Integers = NDArray[np.int64]
+type Floats = NDArray[np.float64]
+type Integers = NDArray[np.int64]
 
 _AT_NODES = "roundDown({start}, {{nodes:Array(UInt32)}})"
 _LOG_COLUMNS = {"service": "service", "severity": LOG_COLUMNS["severity"]}

@@ -15,10 +15,10 @@ from spanhouse_runtime.units import MILLISECOND_NS, SECOND_NS
 from spanhouse_query.metrics.series.metric import Metric
 from spanhouse_query.metrics.series.source import PointPart
 
-Measure = Literal[
+type Measure = Literal[
     "calls", "errors", "client_ns", "server_ns", "gap_ns", "spans", "client_errors", "duration_ns", "records", "bytes"
 ]
-Signal = Literal["traces", "logs"]
+type Signal = Literal["traces", "logs"]
 RESERVED_PREFIX = "spanhouse_service_"
 _CONNECTOR = "traces_span_metrics"
 

@@ -3,7 +3,6 @@
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cache, partial
-from typing import TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
@@ -164,7 +163,7 @@ class HistogramSeries:
         return replace(blank, histograms=histograms).drop_empty()
 
 
-SeriesBuilder: TypeAlias = Callable[[], NumberSeries | HistogramSeries]
+type SeriesBuilder = Callable[[], NumberSeries | HistogramSeries]
 
 
 def divide_series(

@@ -20,7 +20,7 @@ from spanhouse_query.metrics.series.steps import Steps
 from spanhouse_query.store_access.tiers import HOUR_TIER, MINUTE_TIER, Tier, retention_start
 from spanhouse_query.store_access.time_range import TimeRange
 
-Integers = NDArray[np.int64]
+type Integers = NDArray[np.int64]
 
 # Spans are never dated more than an hour after their arrival.
 _MAX_AHEAD = 2 * HOUR_MS

@@ -14,7 +14,7 @@ from spanhouse_query.metrics.identity.target_labels import HOST, INSTANCE, JOB, 
 from spanhouse_query.metrics.series.metric import POINT_TABLES
 from spanhouse_query.store_access.reader import Reader
 
-_Row = Mapping[str, Any]
+type _Row = Mapping[str, Any]
 
 PAIRS = "arraySort(arrayFilter(pair -> pair.2 != '', attributes::Array(Tuple(String, String))))"
 """The attributes in a form that does not depend on their order."""

@@ -9,7 +9,7 @@ import logging
 import re
 from collections import defaultdict
 from collections.abc import Collection
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple
 
 from spanhouse_storage import StoreError
 from spanhouse_storage.rows import insert_rows
@@ -40,7 +40,7 @@ class Fact(NamedTuple):
     keys: frozenset[str]
 
 
-Evidence: TypeAlias = frozenset[Fact]
+type Evidence = frozenset[Fact]
 
 
 def choose_keys(evidence: Evidence) -> dict[str, frozenset[str]]:

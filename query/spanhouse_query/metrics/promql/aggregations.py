@@ -2,11 +2,11 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
-from typing import TypeAlias, get_args
 
 import numpy as np
 import promql_parser as nodes
 from numpy.typing import NDArray
+from spanhouse_runtime.type_aliases import literals
 
 from spanhouse_query.metrics.promql.errors import BadExpression
 from spanhouse_query.metrics.promql.formatting import format_histograms, format_number
@@ -20,7 +20,7 @@ from spanhouse_query.metrics.series.quantile import quantile_of_rows
 from spanhouse_query.metrics.series.source import Aggregation
 from spanhouse_query.store_access import compute_budget
 
-SOURCE_AGGREGATIONS: tuple[Aggregation, ...] = get_args(Aggregation)
+SOURCE_AGGREGATIONS: tuple[Aggregation, ...] = literals(Aggregation)
 """Aggregations that a source can apply while it reads the series."""
 
 _SCALE = 2.0**64
@@ -161,7 +161,7 @@ def _numbers(parameter: Value | None) -> Floats:
     return parameter.values
 
 
-_AggregationFunction: TypeAlias = Callable[[Matrix, LabelKey, Value | None], Matrix]
+type _AggregationFunction = Callable[[Matrix, LabelKey, Value | None], Matrix]
 
 AGGREGATIONS: Mapping[str, _AggregationFunction] = {
     "stddev": _standard_deviation,

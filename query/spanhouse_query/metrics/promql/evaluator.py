@@ -6,7 +6,7 @@ Selectors are read from a source of series. Everything else is computed on matri
 from collections.abc import Callable, Mapping, Sequence
 from copy import copy
 from dataclasses import dataclass
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 import promql_parser as nodes
@@ -265,4 +265,4 @@ class FunctionCall:
         return value.text
 
 
-Function: TypeAlias = Callable[[FunctionCall], Value]
+type Function = Callable[[FunctionCall], Value]

@@ -5,7 +5,7 @@ In `sum by (host_name) (rate(x[5m]))`, the selector has to return `host_name`, a
 
 import json
 from functools import lru_cache
-from typing import Any, TypeAlias
+from typing import Any
 
 import promql_parser as nodes
 
@@ -14,7 +14,7 @@ from spanhouse_query.metrics.promql.parser import label_names, parse, selector_o
 from spanhouse_query.metrics.series import Selector
 from spanhouse_query.metrics.series.resource_labels import RESOURCE_LABELS, named_labels, with_labels
 
-Demand: TypeAlias = frozenset[str]
+type Demand = frozenset[str]
 
 NO_LABELS: Demand = frozenset()
 _KEEPS_SERIES = ("topk", "bottomk")

@@ -1,7 +1,6 @@
 """Reading of the series that PromQL selectors match, from the worker thread that evaluates the query."""
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence
-from typing import TypeAlias
 
 from promql_parser import VectorSelector
 
@@ -18,7 +17,7 @@ from spanhouse_query.metrics.series import (
     WindowQuery,
 )
 
-MatchGroups: TypeAlias = Callable[[Sequence[str], str], Awaitable[Sequence[Sequence[str] | None]]]
+type MatchGroups = Callable[[Sequence[str], str], Awaitable[Sequence[Sequence[str] | None]]]
 """Returns the groups of a regular expression for each text: `clickhouse.matchers.match_groups`."""
 
 

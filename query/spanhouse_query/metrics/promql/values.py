@@ -1,7 +1,6 @@
 """The types of values that PromQL expressions have, which are scalars, strings and vectors."""
 
 from dataclasses import dataclass
-from typing import TypeAlias
 
 import numpy as np
 
@@ -25,4 +24,4 @@ class String:
     text: str
 
 
-Value: TypeAlias = Scalar | String | Matrix
+type Value = Scalar | String | Matrix

@@ -1,7 +1,7 @@
 """The form in which JSON responses contain metrics and numbers."""
 
 import math
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from pydantic import BaseModel, Field
 from spanhouse_storage.metric_units import REMOTE_WRITE
@@ -10,7 +10,7 @@ from spanhouse_query.metrics.queries.metric_lookup import QueriedMetric
 from spanhouse_query.metrics.queries.plan import Plan, aggregations_of
 from spanhouse_query.metrics.series import Matrix, MetricType
 
-Number: TypeAlias = float | Literal["NaN", "Infinity", "-Infinity"]
+type Number = float | Literal["NaN", "Infinity", "-Infinity"]
 """JSON has no special numbers, so they are strings, as in the JSON mapping of protobuf."""
 
 

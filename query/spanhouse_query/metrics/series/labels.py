@@ -2,13 +2,12 @@
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
-from typing import TypeAlias
 
 METRIC_NAME = "__name__"
 
-Labels: TypeAlias = Mapping[str, str]
-Identity: TypeAlias = tuple[tuple[str, str], ...]
-LabelKey: TypeAlias = Callable[[Labels], Labels]
+type Labels = Mapping[str, str]
+type Identity = tuple[tuple[str, str], ...]
+type LabelKey = Callable[[Labels], Labels]
 """A function from the labels of a series to the labels of its group."""
 
 

@@ -2,10 +2,10 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Literal, TypeAlias
+from typing import Literal
 
-MetricType: TypeAlias = Literal["gauge", "sum", "histogram", "exponential_histogram", "summary"]
-Temporality: TypeAlias = Literal["unspecified", "delta", "cumulative"]
+type MetricType = Literal["gauge", "sum", "histogram", "exponential_histogram", "summary"]
+type Temporality = Literal["unspecified", "delta", "cumulative"]
 COUNTER_SUFFIXES = ("_total", "_sum", "_count", "_bucket")
 POINT_TABLES: Mapping[MetricType, str] = {
     "gauge": "metric_numbers",

@@ -1,11 +1,11 @@
 """PromQL selectors, which are conditions on the labels of series."""
 
 from dataclasses import dataclass, field
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from spanhouse_query.metrics.series.labels import METRIC_NAME
 
-MatchOperator: TypeAlias = Literal["=", "!=", "=~", "!~"]
+type MatchOperator = Literal["=", "!=", "=~", "!~"]
 POINT_LABELS = ("le", "quantile")
 """Labels that come from data points, not from the stored series."""
 
@@ -19,7 +19,7 @@ class Matcher:
     value: str
 
 
-Alternatives: TypeAlias = tuple[tuple[Matcher, ...], ...]
+type Alternatives = tuple[tuple[Matcher, ...], ...]
 """Lists of matchers that `or` joins: all matchers of at least one list have to hold."""
 
 

@@ -6,7 +6,7 @@ With this interface, PromQL evaluates series without knowing where the samples a
 from collections import defaultdict
 from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Literal, Protocol, TypeAlias
+from typing import Literal, Protocol
 
 from spanhouse_query.metrics.series.arrays import Floats, Integers
 from spanhouse_query.metrics.series.labels import Identity, LabelKey, Labels, identity
@@ -16,9 +16,9 @@ from spanhouse_query.metrics.series.native_histograms.matrix import HistogramMat
 from spanhouse_query.metrics.series.selector import Alternatives, Selector
 from spanhouse_query.metrics.series.steps import Steps
 
-PointPart: TypeAlias = Literal["value", "bucket", "sum", "count", "quantile", "histogram", "info"]
+type PointPart = Literal["value", "bucket", "sum", "count", "quantile", "histogram", "info"]
 """The part of a data point that becomes a sample. `histogram` is the whole point, `info` belongs to `target_info`."""
-Aggregation: TypeAlias = Literal["sum", "avg", "min", "max", "count", "group"]
+type Aggregation = Literal["sum", "avg", "min", "max", "count", "group"]
 
 _MAX_LAYOUTS = 4
 _BYTES_PER_SERIES = 600

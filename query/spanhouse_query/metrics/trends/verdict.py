@@ -1,11 +1,11 @@
 """Verdicts on whether a metric goes up, goes down or is stable."""
 
 import math
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from spanhouse_query.metrics.trends.fit import Fit
 
-Verdict: TypeAlias = Literal["up", "down", "stable"]
+type Verdict = Literal["up", "down", "stable"]
 DEFAULT_THRESHOLD = 0.05
 
 

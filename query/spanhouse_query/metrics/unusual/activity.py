@@ -79,7 +79,7 @@ class Activity:
             first, last = np.full(len(rows.keys), np.inf), np.zeros(len(rows.keys))
             np.minimum.at(first, rows.series, rows.start + rows.columns["first_second"])
             np.maximum.at(last, rows.series, rows.start + rows.columns["last_second"])
-            self._lives = dict(zip(rows.keys, map(Life, first.tolist(), last.tolist()), strict=True))
+            self._lives = dict(zip(rows.keys, map(Life, first.tolist(), last.tolist(), strict=True), strict=True))
         return self._lives
 
     async def has_existed(self, key: Key, at: int) -> bool:

@@ -3,7 +3,7 @@
 import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 import numpy as np
 from anyio import to_thread
@@ -106,7 +106,7 @@ class Slowdown(NamedTuple):
     factor: float
 
 
-Checkpoints: TypeAlias = dict[Question, Checkpoint]
+type Checkpoints = dict[Question, Checkpoint]
 
 
 @dataclass(slots=True)

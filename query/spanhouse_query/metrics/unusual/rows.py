@@ -4,7 +4,6 @@ import math
 from collections.abc import Container, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import compress, pairwise
-from typing import TypeAlias
 
 import numpy as np
 from anyio import to_thread
@@ -28,7 +27,7 @@ from spanhouse_query.store_access.check_spans import IS_NO_CHECK
 from spanhouse_query.store_access.inexact_calls import InexactCalls
 from spanhouse_query.store_access.time_range import TimeRange
 
-Key: TypeAlias = tuple[str, ...]
+type Key = tuple[str, ...]
 """The label values of a series. The first is the name of a node, and the second is its environment."""
 CLIENT_ERROR_CODES = ("401", "403", "404", "429")
 

@@ -8,9 +8,9 @@ from spanhouse_query.service_map.answer import Connection, Edge, NodeType, Place
 from spanhouse_query.services.percentiles import Latency
 from spanhouse_query.store_access.reader import Meta, RangeAnswer, Sampling
 
-Status = Literal["healthy", "degraded", "unhealthy", "unknown"]
-NodeState = Literal["failing", "silent", "slower", "unknown", "healthy"]
-RegionStatus = Literal["healthy", "degraded", "critical"]
+type HealthStatus = Literal["healthy", "degraded", "unhealthy", "unknown"]
+type NodeState = Literal["failing", "silent", "slower", "unknown", "healthy"]
+type RegionStatus = Literal["healthy", "degraded", "critical"]
 
 
 class Location(BaseModel, frozen=True):
@@ -67,7 +67,7 @@ class TopologyNode(BaseModel):
         description="Whether a resource lacks the attribute group_by, so that the name is that of its service."
     )
     location: Location
-    status: Status
+    status: HealthStatus
     state: NodeState = Field(description="The main problem, in the words of the list of services.")
     reasons: list[str] = Field(description="Why the node is not healthy.")
     first_seen: str | None = Field(description="Arrival of its first data, nanoseconds since 1970.")

@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 from spanhouse_query.service_map.topology.answer import Centrality
 from spanhouse_query.store_access import compute_budget
 
-Integers = NDArray[np.int64]
+type Integers = NDArray[np.int64]
 # Start nodes times the size of the graph. An array of a search has at most so many elements.
 _BATCH_STEPS = 1_000_000
 

@@ -23,7 +23,7 @@ MAX_CLUSTERED = 10_000
 _SAMPLED_SHARE = 4
 _SEED = 1
 
-Pairs = Mapping[tuple[Place, Place], int]
+type Pairs = Mapping[tuple[Place, Place], int]
 
 
 @dataclass(frozen=True, slots=True)

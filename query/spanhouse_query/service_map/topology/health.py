@@ -14,7 +14,14 @@ from spanhouse_runtime.units import MINUTE_NS, humanize_duration
 
 from spanhouse_query.service_map.answer import Place
 from spanhouse_query.service_map.nodes import ObservedNode
-from spanhouse_query.service_map.topology.answer import Network, NodeState, Region, RegionStatus, Status, TopologyNode
+from spanhouse_query.service_map.topology.answer import (
+    HealthStatus,
+    Network,
+    NodeState,
+    Region,
+    RegionStatus,
+    TopologyNode,
+)
 from spanhouse_query.service_map.topology.links import Link, measure_connectivity
 from spanhouse_query.store_access.time_range import TimeRange
 from spanhouse_query.thresholds import (
@@ -36,7 +43,7 @@ _DEGRADED_CONNECTIVITY = 0.7
 class NodeProblem(NamedTuple):
     """Why a node is not healthy. status: how severe the problem is. state: what kind of problem it is."""
 
-    status: Status
+    status: HealthStatus
     reason: str
     state: NodeState
 
@@ -68,7 +75,7 @@ def find_problems(
         yield NodeProblem("degraded", reason, "failing")
 
 
-def _judge_silence(node: ObservedNode, window: TimeRange) -> Iterator[tuple[Status, str]]:
+def _judge_silence(node: ObservedNode, window: TimeRange) -> Iterator[tuple[HealthStatus, str]]:
     """Yield a status and a reason if a service has stopped sending spans. Other nodes never send any."""
     if node.place.type != "service" or node.last_seen is None:
         return
@@ -83,20 +90,20 @@ def _judge_silence(node: ObservedNode, window: TimeRange) -> Iterator[tuple[Stat
         yield "degraded", reason
 
 
-def judge_errors(node: ObservedNode, min_calls: int) -> Iterator[tuple[Status, str]]:
+def judge_errors(node: ObservedNode, min_calls: int) -> Iterator[tuple[HealthStatus, str]]:
     """Yield a status and a reason if too many requests of a node fail."""
     # With sampling, these are estimates. Only the stored spans count as evidence.
     requests, errors = round(node.requests), round(node.errors)
     if node.stored_spans < min_calls or not is_failing(node.stored_spans, requests, errors, min_calls):
         return
     ratio = errors / requests if requests else 0.0
-    status: Status = "unhealthy" if ratio >= UNHEALTHY_RATIO else "degraded"
+    status: HealthStatus = "unhealthy" if ratio >= UNHEALTHY_RATIO else "degraded"
     yield status, f"{ratio:.1%} of {requests} requests failed"
 
 
 def judge_latency(
     node: ObservedNode, slow: int | None, usual_p95: int | None, min_calls: int
-) -> Iterator[tuple[Status, str]]:
+) -> Iterator[tuple[HealthStatus, str]]:
     """Yield a status and a reason if p95 reaches the limit `slow`, or without a limit, if it is higher than usual."""
     if node.stored_spans < min_calls:
         return

@@ -165,7 +165,7 @@ async def _read_peers(
     rows = [row for row in rows if row["name"] or not context.environment]
     await to_thread.run_sync(charge_analysis, len(rows), "peers")
     latencies = await to_thread.run_sync(_build_latencies, rows)
-    return await to_thread.run_sync(lambda: list(map(_parse_peer, rows, latencies)))
+    return await to_thread.run_sync(lambda: list(map(_parse_peer, rows, latencies, strict=True)))
 
 
 def charge_analysis(count: int, unit: str) -> None:

@@ -26,8 +26,8 @@ from spanhouse_query.service_map.selection import check_attribute
 from spanhouse_query.service_map.service_map import build_edges
 from spanhouse_query.service_map.topology.answer import (
     Analysis,
+    HealthStatus,
     NodeState,
-    Status,
     Topology,
     TopologyEdge,
     TopologyNode,
@@ -45,7 +45,7 @@ REGION = "cloud.region"
 MAX_NODES = 5_000
 MAX_EDGES = 10_000
 # From the best status to the worst.
-_COLORS: dict[Status, str] = {"healthy": "green", "degraded": "yellow", "unhealthy": "red", "unknown": "gray"}
+_COLORS: dict[HealthStatus, str] = {"healthy": "green", "degraded": "yellow", "unhealthy": "red", "unknown": "gray"}
 _WORST_STATE_FIRST: tuple[NodeState, ...] = ("failing", "silent", "slower")
 
 
@@ -204,7 +204,7 @@ def build_nodes(
         problems = list(
             find_problems(node, works, elapsed, slow=parameters.slow, usual_p95=usual, min_calls=parameters.min_calls)
         )
-        status: Status = max((status for status, _, _ in problems), key=list(_COLORS).index, default="healthy")
+        status: HealthStatus = max((status for status, _, _ in problems), key=list(_COLORS).index, default="healthy")
         state: NodeState = min((state for _, _, state in problems), key=_WORST_STATE_FIRST.index, default="healthy")
         nodes.append(
             TopologyNode(

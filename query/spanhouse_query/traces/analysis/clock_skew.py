@@ -20,7 +20,7 @@ from spanhouse_query.traces.analysis.tree import Span, SpanTree, build_tree
 
 # A device that is further off has no clock, and clients place its spans without regard to their times.
 _MAX_CLOCK_ERROR = 30 * DAY_NS
-_Process = tuple[int, tuple[str, ...]]
+type _Process = tuple[int, tuple[str, ...]]
 """Resource id and hosts of a span."""
 
 

@@ -119,11 +119,11 @@ def _duration(tree: SpanTree) -> int:
 
 
 # Services and operations from the root span to a span.
-Path = tuple[tuple[str, str], ...]
+type Path = tuple[tuple[str, str], ...]
 
 
 # Number of spans and errors, and self time in nanoseconds, as in PathTotals.
-Totals = list[int]
+type Totals = list[int]
 
 
 def _compare_trees(tree: SpanTree, base_trees: Sequence[SpanTree]) -> list[tuple[Path, Totals, Totals, float]]:

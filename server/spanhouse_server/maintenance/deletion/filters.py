@@ -39,7 +39,7 @@ from spanhouse_query.http_api.problems import invalid_body
 from spanhouse_storage.client_addresses import ADDRESS_KEYS
 from spanhouse_storage.deletion.selection import NOTHING, Selection
 
-Filters = Mapping[str, Node]
+type Filters = Mapping[str, Node]
 """The reading of a filter for each signal to which it applies."""
 SUBJECTS = {"traces": SPAN, "logs": LOG}
 

@@ -2,7 +2,6 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import TypeAlias
 
 import numpy as np
 from anyio import to_thread
@@ -20,7 +19,7 @@ from spanhouse_query.metrics.series.source import Series, WindowQuery
 from spanhouse_query.metrics.series.window_reduction import reduce_windows, sum_windows, take_values
 from spanhouse_query.store_access.reader import Reader
 
-Aggregates: TypeAlias = NDArray[np.void]
+type Aggregates = NDArray[np.void]
 """The result of `read_aggregates`."""
 
 

@@ -1,7 +1,7 @@
 """Arithmetic and comparison of two matrices of series whose rows belong together."""
 
 from collections.abc import Callable, Mapping
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 
@@ -16,7 +16,7 @@ from spanhouse_query.metrics.series.native_histograms.arithmetic import (
 )
 from spanhouse_query.metrics.series.native_histograms.matrix import HistogramMatrix
 
-Operation: TypeAlias = Callable[[Any, Any], Any]
+type Operation = Callable[[Any, Any], Any]
 
 ARITHMETIC: Mapping[str, Operation] = {
     "+": np.add,

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from typing import Literal, TypeAlias
+from typing import Literal
 
 import numpy as np
 from numpy.typing import NDArray
@@ -17,7 +17,7 @@ from spanhouse_query.metrics.series.arrays import Bools
 from spanhouse_query.metrics.series.labels import Identity
 from spanhouse_query.metrics.series.relabel import DuplicateLabels, merge_duplicates
 
-Rows: TypeAlias = NDArray[np.intp]
+type Rows = NDArray[np.intp]
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,7 +2,6 @@
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from typing import TypeAlias
 
 import numpy as np
 from spanhouse_storage.counter_resets import CounterPoint, has_new_start
@@ -34,7 +33,7 @@ class HistogramSamples:
     histograms: HistogramArray
 
 
-Compute: TypeAlias = Callable[[HistogramSamples, Windows], HistogramMatrix]
+type Compute = Callable[[HistogramSamples, Windows], HistogramMatrix]
 
 
 def last(native: HistogramSamples, windows: Windows) -> HistogramMatrix:

@@ -1,7 +1,5 @@
 """PromQL's `…_over_time` functions and `changes`, which reduce the samples in a time window to one number."""
 
-from typing import TypeAlias
-
 import numpy as np
 
 from spanhouse_query.metrics.series.arrays import Bools, Floats
@@ -15,7 +13,7 @@ from spanhouse_query.metrics.series.window_reduction import (
     windows_as_rows,
 )
 
-Result: TypeAlias = tuple[Floats, Bools]
+type Result = tuple[Floats, Bools]
 
 
 def last(samples: Samples, windows: Windows, parameters: tuple[float, ...]) -> Result:

@@ -2,7 +2,6 @@
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from typing import TypeAlias
 
 import numpy as np
 
@@ -11,7 +10,7 @@ from spanhouse_query.metrics.series.range_functions import over_time, rate, regr
 from spanhouse_query.metrics.series.samples import Samples, Windows
 from spanhouse_query.metrics.series.steps import Steps
 
-Compute: TypeAlias = Callable[[Samples, Windows, tuple[float, ...]], tuple[Floats, Bools]]
+type Compute = Callable[[Samples, Windows, tuple[float, ...]], tuple[Floats, Bools]]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -12,7 +12,7 @@ does not end just because its witness has become silent too.
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from functools import partial
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 import numpy as np
 from spanhouse_runtime.units import MINUTE_MS, MINUTE_S
@@ -27,7 +27,7 @@ from spanhouse_query.metrics.unusual.measure import Measure
 from spanhouse_query.metrics.unusual.scan import Firing
 from spanhouse_query.store_access.compute_budget import check_deadline
 
-Check: TypeAlias = Callable[[Lookup, Suspect], Awaitable[bool]]
+type Check = Callable[[Lookup, Suspect], Awaitable[bool]]
 
 
 class Checks(NamedTuple):

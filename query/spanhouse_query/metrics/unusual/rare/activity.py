@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -35,7 +35,7 @@ _COLUMNS = {
     "longest": "max(r.duration_max) / 1e9",
 }
 _ROW = np.dtype([(name, np.float64) for name in _COLUMNS])
-Activity: TypeAlias = NDArray[np.void]
+type Activity = NDArray[np.void]
 """The `_COLUMNS` for each minute, hour or day with requests, in the order of time. A long span counts at its end."""
 
 NO_ACTIVITY: Activity = np.empty(0, _ROW)

@@ -120,7 +120,7 @@ def _has_successor(key: Key, schedule: Schedule, jobs: Mapping[Key, Activity]) -
     """Return whether the job continues with another name, service or environment, or only was a short-lived copy."""
     first_run, last_run, deadline = schedule.runs["first"][0], schedule.runs["last"][-1], schedule.find_deadline()
     for other, runs in jobs.items():
-        if len(runs) and sum(map(str.__eq__, key, other)) == len(key) - 1 and runs["last"][-1] > last_run:
+        if len(runs) and sum(map(str.__eq__, key, other, strict=False)) == len(key) - 1 and runs["last"][-1] > last_run:
             began = runs["first"][0]
             is_renamed = last_run - schedule.interval < began < deadline
             is_copy = other[1] != key[1] and last_run - first_run < DAY_S and began < first_run - schedule.interval
