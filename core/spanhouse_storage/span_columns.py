@@ -10,6 +10,11 @@ from spanhouse_storage.regex_routes import is_regex_sql, readable_route_sql
 LONG_DURATIONS = range(10 * 10**9 + 1, 365 * 86_400 * 10**9 + 1)
 """Durations in nanoseconds with which a span counts at its end. Longer ones come from a wrong clock."""
 
+KEY_TIME = "toDateTime(toStartOfInterval(ts, INTERVAL 10 SECOND))"
+"""The time in the sorting key of spans. ClickHouse reads in the order of the key only for exactly this expression."""
+KEY_INTERVAL = 10 * 10**9
+"""The nanoseconds that have one `KEY_TIME`. Within them, spans are sorted by their trace id."""
+
 IMPLAUSIBLE_TIME = 1
 """Bit of the column `marks`: `ts` is the arrival, because the reported times cannot be right."""
 

@@ -21,7 +21,6 @@ from spanhouse_query import QueryConfig
 from spanhouse_query.http_api.adapter import EndpointAdapter
 from spanhouse_query.important_traces.archiver import Archiver
 from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
-from spanhouse_storage import embedded
 
 from tests.query.service import running_service
 from tests.server.stored_days import (
@@ -60,27 +59,6 @@ READS_OF_HISTORY = (
     # Series that have ended are read up to a month, because that is the size of their partitions.
     r"(Metrics|Instances|rollup of metrics|rules.*): .* FROM metric_series ",
 )
-
-
-@pytest.fixture
-def rows_read(monkeypatch):
-    """Return the rows that the engine reads, by statement."""
-    counts, fix_client = Counter(), embedded.fix_failed_queries
-
-    def count_rows(client):
-        fix_client(client)
-        run_query = client._backend._query_locked
-
-        def run_and_count(sql, *arguments, **options):
-            result = run_query(sql, *arguments, **options)
-            text = sql if isinstance(sql, str) else sql.decode(errors="replace")
-            counts[" ".join(text.split("SETTINGS")[0].split())] += result.storage_rows_read()
-            return result
-
-        client._backend._query_locked = run_and_count
-
-    monkeypatch.setattr(embedded, "fix_failed_queries", count_rows)
-    return counts
 
 
 @pytest.fixture

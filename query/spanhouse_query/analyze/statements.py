@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from spanhouse_storage.span_columns import HAS_FAILED, IS_ERROR, START_NS
+from spanhouse_storage.span_columns import HAS_FAILED, IS_ERROR, KEY_TIME, START_NS
 
 from spanhouse_query.analyze.names import Measure, Name
 from spanhouse_query.filters import LOG, SPAN, Subject
@@ -40,11 +40,10 @@ _IS_IN_SAMPLE = "cityHash64(trace_id) % {one_in:UInt32} = 0"
 # Without PREWHERE, this subquery of IN does not use the primary keys behind `all_spans`.
 _PARENTS = f"SELECT cityHash64(trace_id, span_id) FROM all_spans PREWHERE {_IS_IN_SAMPLE} AND <condition>"
 # Children count from the start of their parent. Long ones count at their end, which can be long after the range.
-# The primary key has intervals of 10 seconds.
 _AFTER_RANGE = "fromUnixTimestamp64Nano({to:Int64}, 'UTC') + INTERVAL 5 MINUTE"
 _MAY_BE_CHILD = f"""tenant = {{tenant:String}} AND {IS_NO_PART}
     AND ts >= fromUnixTimestamp64Nano({{first_start:Int64}}, 'UTC') - INTERVAL 5 MINUTE
-    AND (ts < {_AFTER_RANGE} OR toStartOfMinute(toStartOfInterval(ts, INTERVAL 10 SECOND)) IN (
+    AND (ts < {_AFTER_RANGE} OR toStartOfMinute({KEY_TIME}) IN (
         SELECT minute FROM long_spans WHERE tenant = {{tenant:String}} AND start_minute < {_AFTER_RANGE}))"""
 _CHILDREN = f"""
     ANY LEFT JOIN (

@@ -6,7 +6,7 @@ from typing import Any
 
 from pydantic import BaseModel, Field
 from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
-from spanhouse_storage.span_columns import START_NS
+from spanhouse_storage.span_columns import KEY_INTERVAL, KEY_TIME, START_NS
 
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.traces.attribute_sample import MAX_VALUE_LENGTH
@@ -17,9 +17,8 @@ from spanhouse_query.traces.summaries import TraceSummary, extent_of
 
 # Django names some routes by their regular expression.
 _NAME_WITHOUT_ROUTE = re.compile(r"(?:HTTP )?(GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS|HTTP)(?P<pattern> \^.*)?")
-# Spans are sorted by these intervals, so nothing is read of the time between the traces.
-_INTERVAL = 10 * SECOND_NS
-_IN_INTERVALS = "toStartOfInterval(ts, INTERVAL 10 SECOND) IN {intervals:Array(UInt32)}"
+# With this condition, nothing is read of the time between the traces.
+_IN_INTERVALS = f"{KEY_TIME} IN {{intervals:Array(UInt32)}}"
 _MAX_INTERVALS = 5_000
 # SDKs export every five seconds. A parent is expected for longer, because it ends after its children.
 _CALLEE_DELAY, _PARENT_DELAY = 10 * SECOND_NS, MINUTE_NS
@@ -89,10 +88,10 @@ async def find_arriving(reader: Reader, traces: Sequence[TraceSummary]) -> set[s
 
 def _intervals(traces: Sequence[TraceSummary]) -> list[int]:
     """Return the starts of the intervals that the traces cover, in seconds since 1970, or none if there are many."""
-    covered = [range(int(t.start) // _INTERVAL, (int(t.start) + t.duration_ns) // _INTERVAL + 1) for t in traces]
+    covered = [range(int(t.start) // KEY_INTERVAL, (int(t.start) + t.duration_ns) // KEY_INTERVAL + 1) for t in traces]
     if sum(map(len, covered)) > _MAX_INTERVALS:
         return []
-    return sorted({number * _INTERVAL // SECOND_NS for numbers in covered for number in numbers})
+    return sorted({number * KEY_INTERVAL // SECOND_NS for numbers in covered for number in numbers})
 
 
 def _entry(row: Mapping[str, Any]) -> TraceEntry:

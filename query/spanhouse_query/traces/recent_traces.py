@@ -7,7 +7,8 @@ contain traces that start before the current window. Traces found so far that st
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
+from spanhouse_runtime.units import MINUTE_NS
+from spanhouse_storage.span_columns import KEY_INTERVAL, KEY_TIME
 
 from spanhouse_query.filters.exception_events import limit_events_to_window
 from spanhouse_query.filters.span_filter import SpanFilter
@@ -16,8 +17,6 @@ from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import TimeRange
 from spanhouse_query.traces.summaries import TracePage
 
-# Spans are sorted by such intervals, so that a window of whole intervals can be read in one piece.
-_INTERVAL = 10 * SECOND_NS
 # Planning a query takes as long as reading 400,000 spans, so a shorter window that needs a second query costs more.
 _FIRST_WINDOW = 5 * MINUTE_NS
 _MIN_GROWTH = 4
@@ -42,7 +41,7 @@ def latest_sql(where: SpanFilter, limit: int, *, reads_backwards: bool) -> str:
 SELECT trace_id, toUnixTimestamp64Nano(ts) AS seen
 FROM all_spans
 WHERE {_IN_WINDOW} AND {where.sql}
-ORDER BY tenant DESC, toStartOfInterval(ts, INTERVAL 10 SECOND) DESC, ts DESC
+ORDER BY tenant DESC, {KEY_TIME} DESC, ts DESC
 LIMIT 1 BY trace_id
 LIMIT {limit}
 """
@@ -156,7 +155,7 @@ async def find_newest_traces[T](
 
 def _window_start(time_range: TimeRange, end: int, width: int) -> int:
     """Return the start of the time window that ends at `end`. It includes the rest of the range if that is short."""
-    start = (end - width) // _INTERVAL * _INTERVAL
+    start = (end - width) // KEY_INTERVAL * KEY_INTERVAL
     return time_range.start if start - time_range.start < width // 2 else start
 
 

@@ -6,6 +6,7 @@ from itertools import accumulate
 from typing import Any, NamedTuple
 
 from spanhouse_runtime.units import DAY_NS, HOUR_NS, MILLISECOND_NS, MINUTE_NS, SECOND_NS, ceil_div
+from spanhouse_storage.span_columns import KEY_INTERVAL, KEY_TIME
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.services.rollups import select_red_source
@@ -15,8 +16,6 @@ from spanhouse_query.store_access.time_range import TimeRange
 MAX_ROWS = 1_000_000
 """Spans of each range that ClickHouse reads to choose a sample."""
 
-# Spans are sorted by this interval and then by trace id. Longer spans count at their end (docs/adr/0025).
-_INTERVAL = 10 * SECOND_NS
 _CLOCK_SKEW = 20 * SECOND_NS
 _MAX_LEAD = 5 * MINUTE_NS
 _SLICES = range(4, 21)
@@ -26,13 +25,13 @@ SELECT toUnixTimestamp64Milli(min(first_seen)) AS first, toUnixTimestamp64Milli(
     sum(spans) AS stored
 FROM {source} GROUP BY {unit} ORDER BY first
 """
-_ID_RANGE_SQL = """
+_ID_RANGE_SQL = f"""
 SELECT hex(min(trace_id)) AS low, hex(max(trace_id)) AS high
 FROM
 (
     SELECT trace_id FROM all_spans
-    WHERE tenant = {tenant:String} AND toStartOfInterval(ts, INTERVAL 10 SECOND) = toDateTime({start:Int64}, 'UTC')
-    ORDER BY trace_id DESC LIMIT {spans:UInt64}
+    WHERE tenant = {{tenant:String}} AND {KEY_TIME} = toDateTime({{start:Int64}}, 'UTC')
+    ORDER BY trace_id DESC LIMIT {{spans:UInt64}}
 )
 """
 
@@ -86,8 +85,8 @@ async def plan_reading(context: RequestContext, time_range: TimeRange, longest: 
     """
     if time_range.start >= time_range.end:
         return Plan([], 1.0, 0)
-    lead = min(max(longest, _INTERVAL), DAY_NS) + _CLOCK_SKEW
-    reach = TimeRange(max(0, time_range.start - lead), time_range.end + _INTERVAL + _CLOCK_SKEW)
+    lead = min(max(longest, KEY_INTERVAL), DAY_NS) + _CLOCK_SKEW
+    reach = TimeRange(max(0, time_range.start - lead), time_range.end + KEY_INTERVAL + _CLOCK_SKEW)
     unit = HOUR_NS if reach.end - reach.start > DAY_NS else MINUTE_NS
     red = select_red_source(reach, context.settings.retention, context.reader.now, step=unit)
     counts = await _read_counts(context, f"({red.sql})", "start", red.parameters)
@@ -101,7 +100,7 @@ async def plan_reading(context: RequestContext, time_range: TimeRange, longest: 
         (condition,) = conditions_by_tier([TierRange(MINUTE_TIER, hour) for hour in hours]).values()
         source = f"red_1m WHERE tenant = {{tenant:String}} AND {condition.sql}"
         counts = await _read_counts(context, source, "minute", condition.parameters)
-    slices = _cut_slices(_inside(counts, time_range), min(max(longest, _INTERVAL), _MAX_LEAD), time_range, max_rows)
+    slices = _cut_slices(_inside(counts, time_range), min(max(longest, KEY_INTERVAL), _MAX_LEAD), time_range, max_rows)
     rows = _count_spans(counts, [slice_.reach for slice_ in slices])
     id_share = 1.0 if rows <= 1.5 * max_rows else max_rows / rows
     if id_share < 1:
@@ -133,25 +132,25 @@ def _cut_slices(counts: Sequence[_Count], lead: int, time_range: TimeRange, max_
         return []
     ends = list(accumulate(count.period.end - count.period.start for count in counts))
     affordable = int(max_rows * ends[-1] / sum(count.spans for count in counts))
-    margins = lead + _INTERVAL
+    margins = lead + KEY_INTERVAL
     number = min(max(affordable // (2 * margins), _SLICES[0]), _SLICES[-1])
-    length = max(1, (affordable // number - margins) // _INTERVAL) * _INTERVAL
+    length = max(1, (affordable // number - margins) // KEY_INTERVAL) * KEY_INTERVAL
     slices: list[Slice] = []
     for index in range(number):
         position = (2 * index + 1) * ends[-1] // (2 * number)
         count, end = next((count, end) for count, end in zip(counts, ends, strict=True) if position < end)
         middle = count.period.end - (end - position)
-        start = (middle - (length - _INTERVAL) // 2) // _INTERVAL * _INTERVAL
+        start = (middle - (length - KEY_INTERVAL) // 2) // KEY_INTERVAL * KEY_INTERVAL
         if not slices or start >= slices[-1].requests.end:
             requests = TimeRange(max(start, time_range.start), min(start + length, time_range.end))
-            slices.append(Slice(requests, TimeRange(max(0, requests.start - lead), requests.end + _INTERVAL)))
+            slices.append(Slice(requests, TimeRange(max(0, requests.start - lead), requests.end + KEY_INTERVAL)))
     return slices
 
 
 async def _limit_ids(context: RequestContext, slice_: Slice, counts: Sequence[_Count], share: float) -> Slice:
     """Keep the traces with the greatest ids, which the sorting key finds. Ids may begin with zeros or with a time."""
-    start = slice_.requests.start // _INTERVAL * _INTERVAL
-    spans = max(1, round(share * _count_spans(counts, [TimeRange(start, start + _INTERVAL)])))
+    start = slice_.requests.start // KEY_INTERVAL * KEY_INTERVAL
+    spans = max(1, round(share * _count_spans(counts, [TimeRange(start, start + KEY_INTERVAL)])))
     (row,) = await context.reader.rows(_ID_RANGE_SQL, start=start // SECOND_NS, spans=spans)
     return slice_._replace(ids=(row["low"], row["high"]))
 
