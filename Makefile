@@ -32,12 +32,6 @@ test: $(TOOLS) ## Run the main tests, or all in ARGS=PATH, in JOBS (2) processes
 	$(BIN)/python -m pytest $(WORKERS) --dist loadfile --no-loadscope-reorder \
 		$(if $(COVERAGE),--cov --cov-report=term) $(PATHS) $(ARGS)
 
-SCHEDULE := $(BIN)/python -m tests.schedule
-
-.PHONY: test-changed
-test-changed: $(TOOLS) ## Run the slow tests near uncommitted changes and the last four hours of commits, or those after SINCE
-	@$(SCHEDULE) changed $(if $(SINCE),--since '$(SINCE)') $(ARGS)
-
 .PHONY: lint
 lint: $(TOOLS) ## Check style, formatting, import directions, YAML, workflows and Rust
 	$(BIN)/ruff check .

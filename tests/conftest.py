@@ -8,6 +8,8 @@ import os
 import re
 import secrets
 import subprocess
+import time
+from collections import Counter
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager
 from functools import partial
@@ -19,7 +21,6 @@ from spanhouse_server.process_tuning import raise_file_limit
 from spanhouse_storage import EmbeddedConfig, ServerConfig, Store, StoreConfig, migrate, open_store
 
 from tests.clickhouse_front.process import running_front
-from tests.schedule.cases import keep_one_slow_case, mark_later_cases_as_slow
 from tests.support.children import kill_children, let_children_receive_signals, mark_children
 from tests.support.clickhouse import ClickHouse
 from tests.support.cluster_stores import ClusterStores
@@ -44,6 +45,7 @@ os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
 # The instrumentation hides its errors from programs, but tests must see them.
 os.environ["TEST_SPANHOUSE_RAISES"] = "1"
 
+pytest_plugins = ["tests.support.rows_read"]
 collect_ignore = ["cluster", "engines"]  # `make test-cluster` and `make test-engines` run these tests
 
 DEFAULT_TIER = "not slow"
@@ -52,6 +54,7 @@ SLOWEST_FILE = Path(__file__).parent / "system/test_rollup_restart.py"
 SLOWEST_DIRECTORIES = {Path(__file__).with_name(name) for name in ("system", "web_page")}
 SLOW_MODULE = re.compile(r"^pytestmark = .*pytest\.mark\.slow\b", re.MULTILINE)
 CLUSTER = os.environ.get("TEST_CLUSTER", "")
+DEADLINE = float(os.environ.get("TEST_DEADLINE") or "inf")  # in seconds since 1970; see .ci/run
 # These have make targets of their own, which name the programs that they need.
 SEPARATE_SUITES = [
     Path(__file__).parent / name
@@ -96,17 +99,34 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
     On a cluster, run only the tests that use it.
     """
-    mark_later_cases_as_slow(items)
+    _mark_later_cases_as_slow(items)
     if CLUSTER:
         config.hook.pytest_deselected(items=[item for item in items if not _uses_cluster(item)])
         items[:] = filter(_uses_cluster, items)
-    if os.environ.get("TEST_CASES") == "first":
-        keep_one_slow_case(config, items, lap=0)
     items.sort(key=lambda item: (item.path != SLOWEST_FILE, SLOWEST_DIRECTORIES.isdisjoint(item.path.parents)))
+
+
+def _mark_later_cases_as_slow(items: list[pytest.Item]) -> None:
+    """Apply the mark `slow_after(count)`. Cases that are slow by themselves do not count."""
+    case_counts = Counter()
+    for item in items:
+        marker = item.get_closest_marker("slow_after")
+        if marker and not item.get_closest_marker("slow"):
+            function = item.nodeid.partition("[")[0]
+            case_counts[function] += 1
+            if case_counts[function] > marker.args[0]:
+                item.add_marker("slow")
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup() -> None:
+    if time.time() > DEADLINE:
+        pytest.skip("not started before TEST_DEADLINE")
 
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtestloop() -> None:
+    os.environ.pop("TEST_DEADLINE", None)  # it does not apply to the sessions that tests start
     gc.freeze()  # otherwise each full collection visits all modules and tests
     gc.enable()
 

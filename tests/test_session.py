@@ -112,15 +112,14 @@ def test_child_is_killed_with_its_descendants_if_its_block_fails():
 
 
 @pytest.mark.slow
-def test_first_cases_include_every_function(tmp_path):
-    (tmp_path / "test_inner.py").write_text(CASES)
-    command = [sys.executable, "-m", "pytest", "-p", "tests.conftest", "--collect-only", "-q", tmp_path]
+def test_no_test_starts_after_the_deadline(tmp_path):
+    (tmp_path / "test_inner.py").write_text("def test_late():\n    assert False\n")
+    command = [sys.executable, "-m", "pytest", "-p", "tests.conftest", tmp_path]
 
-    variables = {"TEST_CASES": "first", "TEST_CLUSTER": "", "PYTEST_ADDOPTS": ""}
+    variables = {"TEST_DEADLINE": "1", "TEST_CLUSTER": "", "PYTEST_ADDOPTS": ""}
     output = subprocess.check_output(command, env=os.environ | variables, cwd=ROOT, text=True)
 
-    names = [line.partition("::")[2] for line in output.splitlines() if "::" in line]
-    assert names == ["test_slow[1]", "test_fast[1]", "test_fast[2]", "test_mixed[1]", "test_mixed[2]"]
+    assert "1 skipped: not started before TEST_DEADLINE" in output
 
 
 @pytest.mark.slow
@@ -142,7 +141,7 @@ def test_slow_tests_run_only_if_they_are_selected(tmp_path, arguments, effort, r
     (tmp_path / "test_long.py").write_text("import pytest\npytestmark = pytest.mark.slow\ndef test_long(): ...\n")
     command = [sys.executable, "-m", "pytest", "-p", "tests.conftest", *arguments.split()]
 
-    variables = {"PYTHONPATH": str(ROOT), "PYTEST_ADDOPTS": "", "TEST_CASES": "", "TEST_CLUSTER": ""}
+    variables = {"PYTHONPATH": str(ROOT), "PYTEST_ADDOPTS": "", "TEST_CLUSTER": ""}
     output = subprocess.check_output(
         command, env=os.environ | variables | {"TEST_EFFORT": effort}, cwd=tmp_path, text=True
     )

@@ -1,24 +1,52 @@
 ##@ More tests
 
-.PHONY: test-scheduled
-test-scheduled: $(TOOLS) ## Run the slow tests of CI: the quick ones, those that are due by rotation, and test-changed
-	@$(SCHEDULE) ci $(if $(SINCE),--since '$(SINCE)') $(if $(STARTED),--started $(STARTED)) $(ARGS)
+# Slow tests often wait for servers, so more processes than cores are faster.
+SLOW = $(MAKE) --no-print-directory JOBS=$(or $(JOBS),3)
+
+SINCE = $(shell git rev-list -1 --before=$$(($$(git log -1 --format=%ct) - 4 * 3600)) HEAD)
+MODULES := ':(glob)tests/**/test_*.py' ':!tests/cluster'
+CHANGED = $(shell git diff --name-only --diff-filter=d $(or $(SINCE),HEAD) -- $(MODULES); \
+	git ls-files --others --exclude-standard -- $(MODULES))
+run_modules = $(if $(2),$(SLOW) $(1) PATHS="$(2)")
+
+.PHONY: test-changed
+test-changed: ## Run the test modules that have changed in the last four hours of commits, or after the commit SINCE
+	@$(call run_modules,test,$(filter-out tests/engines/%,$(CHANGED)))
+	@$(call run_modules,test-engines,$(filter tests/engines/%,$(CHANGED)))
 
 .PHONY: test-enumerating
 test-enumerating: override ARGS += -m 'slow and enumerates'
 test-enumerating: test ## Run the slow tests that go through all tables, endpoints or options, as CI always does
 
+# pytest-split divides each suite into parts of equal duration. PART=2/12 selects the second of twelve.
+DURATIONS := --durations-path tests/durations.json
+SPLIT = $(if $(PART),$(DURATIONS) --group $(firstword $(subst /, ,$(PART))) --splits $(lastword $(subst /, ,$(PART))))
+
+define RUN_SUITES
+	@$(SLOW) test PATHS=tests ARGS="$(1) $(SPLIT) $(ARGS)"
+	@$(SLOW) test-shards ARGS="$(SPLIT) $(ARGS)"
+	@$(SLOW) test-engines ARGS="$(SPLIT) $(ARGS)"
+endef
+
+.PHONY: test-scheduled
+test-scheduled: PART = $(shell echo $$(($$(git rev-list --count HEAD) % 16 + 1)))/16
+test-scheduled: ## Run a sixteenth of the slow tests, also on shards and engines; each commit selects the next part
+	$(call RUN_SUITES,-m 'slow and not enumerates')
+
 .PHONY: test-durations
-test-durations: $(TOOLS) ## Record how long new slow modules take, and which tests read shards; ARGS=--again measures all
-	@$(SCHEDULE) record $(ARGS)
+test-durations: override ARGS += -m slow --store-durations $(DURATIONS)
+test-durations: test ## Record how long the slow tests take, or those in ARGS=PATH
 
 .PHONY: test-all
 test-all: export TEST_EFFORT := full
 test-all: test ## Run all tests, also the slow ones
 
 .PHONY: test-release
-test-release: $(TOOLS) $(if $(PART)$(ARGS),,check) ## Run the checks and all tests with more inputs, also on engines and shards; PART=1/12 runs a twelfth of the tests
-	@$(SCHEDULE) release $(if $(PART),--part '$(PART)') $(ARGS)
+test-release: export CI_RELEASE := 1
+# Many tests have ten times as many inputs in a release.
+test-release: export PYTEST_ADDOPTS += -o timeout=1800 -o faulthandler_timeout=1780
+test-release: $(if $(PART)$(ARGS),,check) ## Run the checks and all tests with more inputs, also on shards and engines; PART=1/12 runs a twelfth of the tests
+	$(call RUN_SUITES)
 
 .PHONY: test-suites
 test-suites: $(TOOLS) ## Run test suites of other projects with and without spanhouse-run, and compare the results
@@ -32,12 +60,11 @@ test-kafka: $(TOOLS) ## Test the agent's Kafka checks with a real broker, which 
 test-keycloak: $(TOOLS) ## Test sign-in with a real Keycloak, which Maven downloads; needs Java 17 and oauth2-proxy
 	$(BIN)/python -m pytest tests/access/keycloak_server.py $(ARGS)
 
-TESTS = $(wildcard $(shell cat tests/schedule/shards.txt))
-
 .PHONY: test-shards
 test-shards: export TEST_CLUSTER := shards
-test-shards: override ARGS += -o testpaths="$(or $(wildcard $(TESTS)),$(error TESTS names no tests: $(TESTS)))"
-test-shards: test ## Run the tests of queries and rollups on two shards; TESTS selects directories
+test-shards: PATHS = tests/alerting tests/calls tests/collector/test_edge_*.py tests/collector/test_metric_rollup.py \
+	tests/monitors tests/promql_conformance tests/query
+test-shards: test ## Run the tests of queries and rollups on two shards; PATHS selects others
 
 .PHONY: test-cluster
 test-cluster: $(TOOLS) ## Test on ClickHouse shards with replicas; needs nginx, and Docker, Podman or TEST_CLICKHOUSE_BINARY
@@ -48,7 +75,7 @@ ENGINE_STAMPS := $(foreach name,26.1 26.3 26.9 newest pyarrow,$(VENV)/engines/$(
 # The old engines need pyarrow. The newest one is not pinned, so each run looks for a later release.
 .PHONY: $(VENV)/engines/newest/.installed
 $(ENGINE_STAMPS): $(VENV)/engines/%/.installed: tests/engines/requirements/%.txt | $(TOOLS)
-	@$(PIP_INSTALL) --target $(@D) --only-binary :all: --upgrade -r $<
+	@$(PIP_INSTALL) --quiet --no-config --no-deps --target $(@D) --only-binary :all: --upgrade -r $<
 	@touch $@
 
 .PHONY: test-engines
