@@ -25,12 +25,13 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     container:
-      image: python:3.14-bookworm  # Debian, because Ubuntu lacks chromium-headless-shell
+      image: python:3.15-bookworm  # Debian, because Ubuntu lacks chromium-headless-shell
       options: --init --shm-size=2g  # init reaps the children of servers that tests kill
     steps:
     - uses: actions/checkout@v5
       with:
-        fetch-depth: 0  # the order of tests and the upgrade tests need the history
+        fetch-depth: 0  # the selection of tests and the upgrade tests need the history
+    - uses: ./.github/actions/toolchains
     - uses: mamba-org/setup-micromamba@v2
     - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
     - run: .ci/run
@@ -44,12 +45,13 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     container:
-      image: python:3.14-bookworm
+      image: python:3.15-bookworm
       options: --init --shm-size=2g
     steps:
     - uses: actions/checkout@v5
       with:
         fetch-depth: 0
+    - uses: ./.github/actions/toolchains
     - uses: mamba-org/setup-micromamba@v2
     - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
     - run: .ci/run test-release PART=${{ matrix.part }}/12
@@ -62,9 +64,6 @@ jobs:
         part: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12]
     runs-on: macos-15
     timeout-minutes: 90
-    env:
-      NATIVE_BUILD: required
-      UI_BUILD: required
     steps:
     - uses: actions/checkout@v5
       with:
@@ -72,6 +71,7 @@ jobs:
     - uses: actions/setup-python@v6
       with:
         python-version-file: .python-version
+    - uses: ./.github/actions/toolchains
     # .ci/install needs Debian, so tests whose programs are missing are skipped.
     - run: make install test-release PART=${{ matrix.part }}/12
 
@@ -79,8 +79,6 @@ jobs:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04  # without a container, because the tests start the images of ClickHouse and Keeper
     timeout-minutes: 90
-    env:
-      NATIVE_BUILD: required
     steps:
     - uses: actions/checkout@v5
       with:
@@ -88,6 +86,7 @@ jobs:
     - uses: actions/setup-python@v6
       with:
         python-version-file: .python-version
+    - uses: ./.github/actions/toolchains
     - run: sudo apt-get update && sudo apt-get install --yes nginx-light
     - run: make install test-cluster
 

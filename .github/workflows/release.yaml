@@ -20,6 +20,7 @@ jobs:
     - uses: actions/setup-python@v6
       with:
         python-version-file: .python-version
+    - uses: ./.github/actions/toolchains
     - run: make wheel
     - run: rm -f dist/spanhouse_native-*  # the next job builds it for older C libraries too
     - uses: actions/upload-artifact@v5

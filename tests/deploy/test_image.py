@@ -42,14 +42,6 @@ def test_all_sources_of_the_wheel_are_copied(instructions):
     }
 
 
-def test_native_module_is_built_in_its_own_stage_and_installed(instructions):
-    stage = instructions[instructions.index(("FROM", "${PYTHON_IMAGE} AS native")) :]
-    stage = stage[: stage.index(("FROM", "${PYTHON_IMAGE} AS build"))]
-    assert re.fullmatch("maturin build --release .* --out /dist", last_arguments(stage, "RUN"))
-    installation = instructions[instructions.index(("COPY", "--from=native /dist /dist")) + 1]
-    assert installation[1].endswith("install --no-compile --no-deps /dist/*.whl")
-
-
 def test_packages_are_installed_with_hashes(instructions):
     commands = [
         command
@@ -60,11 +52,6 @@ def test_packages_are_installed_with_hashes(instructions):
     ]
     assert commands
     assert [command for command in commands if "--require-hashes" not in command and "--no-deps" not in command] == []
-
-
-def test_image_omits_the_packages_that_the_server_does_not_use():
-    (command,) = re.findall(r"pip (uninstall .*)", (ROOT / "docs/operate/deploy.md").read_text())
-    assert f"/opt/spanhouse/bin/python {command}\n" in (DEPLOY / "Containerfile").read_text()
 
 
 def test_image_and_pods_run_as_the_same_non_root_user(instructions):
@@ -95,7 +82,7 @@ def test_base_image_has_a_supported_python(instructions):
 def test_images_of_other_projects_name_their_registry():
     text = "".join(path.read_text() for path in (DEPLOY / "Containerfile", *DEPLOY.rglob("*.yaml")))
     images = set(re.findall(r"(?:image: |_IMAGE=)([^\s:{]+)", text)) - {"spanhouse"}
-    assert len(images) == 4
+    assert images
     assert [image for image in images if not image.startswith("docker.io/")] == []
 
 

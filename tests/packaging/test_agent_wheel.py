@@ -19,7 +19,7 @@ def test_installed_agent_reports_without_the_engine(tmp_path):
         build = [sys.executable, "-m", "hatchling", "build", "--target=wheel", f"--directory={tmp_path}"]
         subprocess.run(build, cwd=ROOT / project, check=True)
     agent, instrumentation = sorted(tmp_path.glob("*.whl"))
-    commands = install(agent, "constraints-agent.txt", tmp_path / "venv")
+    commands = install([agent], "constraints-agent.txt", tmp_path / "venv")
     python = f"--python={commands / 'python'}"
     subprocess.run([BIN / "uv", "pip", "install", "--quiet", python, "--no-deps", instrumentation], check=True)
     subprocess.run([BIN / "uv", "pip", "check", "--quiet", python], check=True)

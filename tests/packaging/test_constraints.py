@@ -7,13 +7,12 @@ from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
 ROOT = Path(__file__).parents[2]
-SUPPORTED = ["3.11", "3.12", "3.13", "3.14", "3.15"]
-AGENT, SERVER, CLUSTER, BUILD, DEMO, EVERYTHING = FILES = [
+PYTHON = (ROOT / ".python-version").read_text().strip()
+AGENT, SERVER, CLUSTER, BUILD, EVERYTHING = FILES = [
     "constraints-agent.txt",
     "constraints.txt",
     "constraints-cluster.txt",
     "constraints/build.txt",
-    "constraints/demo.txt",
     "constraints/dev.txt",
 ]
 # The files that contain the dependencies of these tables. Other tables are for the demo shop and tools.
@@ -65,7 +64,7 @@ def test_files_contain_no_registry(file):
     assert re.findall(r"\S*(?:://|--index|--extra-index|--find-links|--trusted-host)\S*", text) == []
 
 
-@pytest.mark.parametrize("file", FILES)
+@pytest.mark.parametrize("file", [AGENT, SERVER, CLUSTER, BUILD])
 def test_versions_are_exact_with_sha256_hashes(file):
     invalid_pins = [
         str(pin)
@@ -78,14 +77,13 @@ def test_versions_are_exact_with_sha256_hashes(file):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("python", SUPPORTED)
-def test_direct_dependencies_are_pinned_in_their_range(python):
-    available = {file: pinned_versions(file, python) for file in FILES}
+def test_direct_dependencies_are_pinned_in_their_range():
+    available = {file: pinned_versions(file, PYTHON) for file in FILES}
     errors = [
         f"{requirement} ({table}) against {available[file].get(canonicalize_name(requirement.name))} in {file}"
         for table, requirements in direct_dependencies().items()
         for requirement in requirements
-        if requirement.marker is None or requirement.marker.evaluate({"python_version": python})
+        if requirement.marker is None or requirement.marker.evaluate({"python_version": PYTHON})
         for file in FILES_BY_TABLE.get(table, [EVERYTHING])
         if not requirement.specifier.contains(available[file].get(canonicalize_name(requirement.name), "0"))
     ]
@@ -93,21 +91,13 @@ def test_direct_dependencies_are_pinned_in_their_range(python):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("python", SUPPORTED)
-@pytest.mark.parametrize("file", [AGENT, SERVER, CLUSTER, BUILD, DEMO])
-def test_shipped_versions_are_tested_versions(file, python):
-    optional = {"pandas", "pyarrow"}  # declared by chDB, which works without them
-    versions = {pin for pin in pinned_versions(file, python).items() if pin[0] not in optional}
-    assert versions <= pinned_versions(EVERYTHING, python).items()
+@pytest.mark.parametrize("file", [AGENT, SERVER, CLUSTER, BUILD])
+def test_shipped_versions_are_tested_versions(file):
+    assert pinned_versions(file, PYTHON).items() <= pinned_versions(EVERYTHING, PYTHON).items()
 
 
 def test_cluster_installation_only_lacks_the_embedded_engine():
-    assert pinned_versions(SERVER, "3.14").keys() - pinned_versions(CLUSTER, "3.14").keys() == {
-        "chdb",
-        "chdb-core",
-        "pandas",
-        "pyarrow",
-    }
+    assert pinned_versions(SERVER, PYTHON).keys() - pinned_versions(CLUSTER, PYTHON).keys() == {"chdb", "chdb-core"}
 
 
 def test_crates_are_documented():

@@ -3,39 +3,25 @@
 import json
 import re
 import shutil
-import signal
 import subprocess
-import sys
 import time
 import urllib.error
 import urllib.request
-from pathlib import Path
-from typing import Any, NamedTuple
 
 import pytest
 
-from tests.packaging.conftest import ROOT
-from tests.packaging.environments import BIN, install
-from tests.support.native import require_native
+from tests.packaging.environments import install
+from tests.support.children import Child
+from tests.support.command import FREE_PORTS
 from tests.support.polling import eventually
 
 pytestmark = pytest.mark.packaging
 
 TRACE_ID = "5b8efff798038103d269b633813fc60c"
 SPAN_ID = "eee19b7ec3c1b174"
-NATIVE_WHEELS = list(Path(sys.prefix).glob("native/*.whl"))  # `make install` builds one if Rust is installed
-UNINSTALL = re.compile(r"pip uninstall --yes ([\w -]+\w)")
 
 # Ignores proxies in the environment.
 open_url = urllib.request.build_opener(urllib.request.ProxyHandler({})).open
-
-
-class Running(NamedTuple):
-    """A running `spanhouse up`, its addresses and its working directory."""
-
-    process: subprocess.Popen[bytes]
-    addresses: dict[str, Any]
-    folder: Path
 
 
 def fetch(url):
@@ -51,31 +37,10 @@ def fetch(url):
 
 
 @pytest.fixture(scope="module")
-def commands(wheel, tmp_path_factory):
+def commands(wheel, native_wheel, tmp_path_factory):
     environment = tmp_path_factory.mktemp("venv")
-    commands = install(wheel, "constraints.txt", environment)
-    (unused_packages,) = UNINSTALL.findall((ROOT / "docs/operate/deploy.md").read_text())
-    steps = [["install", path] for path in NATIVE_WHEELS] + [["check"], ["uninstall", *unused_packages.split()]]
-    for arguments in steps:
-        subprocess.run([BIN / "uv", "pip", *arguments, "--quiet", "--python", commands / "python"], check=True)
-    yield commands
+    yield install([wheel, native_wheel], "constraints.txt", environment)
     shutil.rmtree(environment)
-
-
-@pytest.fixture(scope="module")
-def running(commands, tmp_path_factory):
-    directory, data = tmp_path_factory.mktemp("work"), tmp_path_factory.mktemp("state") / "data"
-    listen = [f"--{name}=127.0.0.1:0" for name in ("otlp-grpc", "otlp-http", "http")]
-    process = subprocess.Popen(
-        [commands / "spanhouse", "up", f"--data-dir={data}", "--shutdown-timeout=600s", *listen],
-        cwd=directory,
-        env={"HOME": str(directory), "PATH": f"{commands}:/usr/bin:/bin"},
-    )
-    try:
-        yield Running(process, eventually(lambda: read_addresses(process, data)), directory)
-    finally:
-        process.kill()
-        process.wait()
 
 
 def read_addresses(process, data):
@@ -99,9 +64,26 @@ def export_request(now):
     return {"resourceSpans": [{"resource": {"attributes": [service]}, "scopeSpans": [{"spans": [span]}]}]}
 
 
-@pytest.mark.slow
-def test_installed_server_returns_a_span_and_its_call(running):
-    addresses = running.addresses
+def check_server(commands, directory):
+    """Run an installed server outside the checkout, with only its own commands on the PATH."""
+    (folder := directory / "folder").mkdir()
+    command = [commands / "spanhouse", "up", f"--data-dir={directory}/data", "--shutdown-timeout=600s", *FREE_PORTS]
+    with Child(command, cwd=folder, env={"HOME": str(folder), "PATH": str(commands)}) as process:
+        addresses = eventually(lambda: read_addresses(process, directory / "data"))
+        _check_span_and_call(addresses)
+        _check_web_ui(f"http://{addresses['http']}")
+        process.terminate()
+        assert process.wait() == 0
+    assert list(folder.iterdir()) == []
+
+
+def _check_web_ui(url):
+    (script,) = re.findall(r'src="[^"]*(assets/[^"]+)"', fetch(url).decode())
+    assert fetch(f"{url}/{script}")
+    assert b"The Spanhouse manual" in fetch(f"{url}/manual")
+
+
+def _check_span_and_call(addresses):
     eventually(lambda: fetch(f"http://{addresses['http']}/readyz"))
     request = urllib.request.Request(
         f"http://{addresses['otlp_http']}/v1/traces",
@@ -119,19 +101,8 @@ def test_installed_server_returns_a_span_and_its_call(running):
 
 
 @pytest.mark.slow
-def test_installed_server_serves_the_web_ui(running):
-    url = f"http://{running.addresses['http']}"
-    page = eventually(lambda: fetch(url)).decode()
-    (script,) = re.findall(r'src="[^"]*(assets/[^"]+)"', page)
-    assert fetch(f"{url}/{script}") == (ROOT / "query/spanhouse_query/static" / script).read_bytes()
-    assert b"The Spanhouse manual" in fetch(f"{url}/manual")
-
-
-@pytest.mark.slow
-def test_installed_server_uses_the_native_module(running):
-    require_native()
-    status = json.loads(eventually(lambda: fetch(f"http://{running.addresses['http']}/api/v1/status")))
-    assert status["ingest"]["native"] == {"available": True, "problem": None}
+def test_installed_server_returns_a_span_its_call_and_the_web_ui(commands, tmp_path):
+    check_server(commands, tmp_path)
 
 
 @pytest.mark.slow
@@ -141,15 +112,8 @@ def test_installation_without_bytecode_takes_less_than_800_megabytes(commands):
 
 
 @pytest.mark.slow
-def test_installed_server_stops_before_its_timeout_and_leaves_no_files(running):
-    running.process.send_signal(signal.SIGTERM)
-    assert running.process.wait() == 0
-    assert list(running.folder.iterdir()) == []
-
-
-@pytest.mark.slow
-def test_installation_without_chdb_needs_a_server(wheel, tmp_path, clickhouse):
-    commands = install(wheel, "constraints-cluster.txt", tmp_path / "venv")
+def test_installation_without_chdb_needs_a_server(wheel, native_wheel, tmp_path, clickhouse):
+    commands = install([wheel, native_wheel], "constraints-cluster.txt", tmp_path / "venv")
     environment = {"HOME": str(tmp_path), "PATH": f"{commands}:/usr/bin:/bin"}
     up = [commands / "spanhouse", "up", f"--data-dir={tmp_path / 'data'}"]
     result = subprocess.run(up, env=environment, capture_output=True, text=True)

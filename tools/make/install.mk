@@ -7,7 +7,7 @@ INSTALL_CHECKOUT := $(PIP_INSTALL) --requirements constraints/checkout.in \
 	--constraints constraints/dev.txt --build-constraints constraints/build.txt
 TOOLS := install-tools
 
-.PHONY: install-tools
+.PHONY: install-tools toolchains
 install-tools: $(UV)
 	@$(INSTALL_CHECKOUT) --requirements constraints/dev.txt
 
@@ -16,7 +16,6 @@ $(UV): .python-version | toolchains
 	$(PYTHON) -m venv --clear $(VENV)
 	$(BIN)/python -m pip install --quiet --disable-pip-version-check --constraint constraints/dev.txt uv
 
-.PHONY: toolchains
 toolchains:
 	@tools/require.sh Rust 1.100 https://rustup.rs/ cargo
 	@tools/require.sh Node.js 26 https://nodejs.org/en/download node

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from tests.deploy.conftest import ROOT
 from tests.deploy.containers.thin_image import BASE_PACKAGES, CONTAINERFILE, import_root
-from tests.support.programs import require_program
+from tests.support.programs import MACHINE_PATH, require_program
 
 _PYTHON_VERSION = re.search(r"library/python:([\d.]+)", CONTAINERFILE.read_text())[1]
 _PYTHON_IMAGE = """
@@ -36,7 +36,9 @@ def create_stand_ins(podman):
     downloads = podman.state / "downloads"
     _create_python_image(podman, downloads)
     _create_rust_image(podman, downloads)
-    return ["--build-arg=PYTHON_IMAGE=python", "--build-arg=RUST_IMAGE=rust", f"--volume={downloads}:/downloads"]
+    _create_node_image(podman)
+    images = [f"--build-arg={name.upper()}_IMAGE={name}" for name in ("python", "rust", "node")]
+    return [*images, f"--volume={downloads}:/downloads"]
 
 
 def _create_python_image(podman, downloads):
@@ -47,8 +49,9 @@ def _create_python_image(podman, downloads):
     packages = f"python={_PYTHON_VERSION}", "pip"
     _run("micromamba", "create", "--yes", "--quiet", "--no-pyc", f"--prefix={prefix}", *channel, *packages)
     for file in ("constraints.txt", "constraints-agent.txt", "constraints/build.txt"):
-        flags = "--quiet", "--no-deps", "--only-binary=:all:", f"--dest={downloads}/wheels", f"--requirement={file}"
-        subprocess.run([prefix / "bin/python", "-m", "pip", "download", *flags], cwd=ROOT, check=True)
+        flags = "--quiet", "--no-deps", f"--dest={downloads}/wheels", f"--requirement={file}"
+        variables = os.environ | {"PATH": MACHINE_PATH}  # pip needs Rust to read the source of orjson
+        subprocess.run([prefix / "bin/python", "-m", "pip", "download", *flags], cwd=ROOT, env=variables, check=True)
     (prefix / "bin/pip").write_text('#!/bin/sh\nexec python -m pip "$@"\n')  # it names the directory on this machine
     for directory in list(prefix.rglob("__pycache__")):  # as in the official image
         shutil.rmtree(directory)
@@ -85,6 +88,17 @@ def _create_rust_image(podman, downloads):
     _run("cargo", "vendor", "--quiet", "--locked", f"--manifest-path={ROOT}/native/Cargo.toml", downloads / "crates")
     (context / "Containerfile").write_text(_RUST_IMAGE)
     podman.build("--layers=false", "--tag=rust", context)
+
+
+def _create_node_image(podman):
+    """Use the Node.js of this machine, in the directories of the official image."""
+    context, prefix = podman.state / "node-image", Path(_run("node", "--print", "process.execPath")).parents[1]
+    shutil.copytree(prefix / "lib/node_modules/npm", context / "local/lib/node_modules/npm", symlinks=True)
+    (context / "local/bin").mkdir()
+    shutil.copy(prefix / "bin/node", context / "local/bin")
+    (context / "local/bin/npm").symlink_to("../lib/node_modules/npm/bin/npm-cli.js")
+    (context / "Containerfile").write_text("FROM scratch\nCOPY local /usr/local\n")
+    podman.build("--layers=false", "--tag=node", context)
 
 
 def _run(program, *arguments):

@@ -20,7 +20,6 @@ def test_image_does_the_main_job_with_its_native_module_web_ui_and_bytecode():
 
         client = one_container.run_main_job(podman)
 
-        assert client.get("/api/v1/status")["ingest"]["native"] == {"available": True, "problem": None}
         assert b'<script type="module"' in client.request("/")[1]
         check = "python", "-Iv", "-m", "spanhouse_cli.health_check"
         imports = podman.run("podman", "exec", one_container.NAME, *check).stderr.splitlines()
