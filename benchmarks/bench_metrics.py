@@ -14,7 +14,6 @@ from __future__ import annotations
 import argparse
 import shutil
 import subprocess
-import sys
 import time
 import uuid
 from collections.abc import Callable
@@ -32,7 +31,7 @@ from spanhouse_collector.exporter.series_limits import RefusedPoints
 from spanhouse_collector.signals import METRICS, Arrival
 from spanhouse_collector.validation.request import validate_request
 from spanhouse_server.process_tuning import tune_allocator
-from spanhouse_storage import EmbeddedConfig, Store, StoreConfig, migrate, native, open_store
+from spanhouse_storage import EmbeddedConfig, Store, StoreConfig, migrate, open_store
 
 from benchmarks.processes import data_directory
 from benchmarks.queries.client import Parameters, Query, QueryClient, format_outcome
@@ -59,8 +58,6 @@ _PROMETHEUS_SERIES = 200
 
 def main() -> None:
     options = _parse_options()
-    if problem := native.find_warning():
-        sys.exit(problem)
     tune_allocator()  # as the server does
     with data_directory(options.data_dir) as directory:
         ingest = _measure_ingest()

@@ -75,8 +75,6 @@ def main() -> None:
     parser.add_argument("--mode", choices=["native", "reduced"], help="by default both")
     parser.add_argument("--save", type=Path, help="save the results to this file")
     options = parser.parse_args()
-    if problem := native.find_warning():
-        raise SystemExit(problem)
     result = environment() | {"items": options.items, "rounds": options.rounds}
     with TemporaryDirectory() as name:
         directory = Path(name)

@@ -39,8 +39,6 @@ def measure_stages(scale: Scale) -> dict[str, Any]:
 
 
 def main() -> None:
-    if problem := native.find_warning():
-        sys.exit(problem)
     spans, inserts, parts = map(int, sys.argv[1:])
     tune_allocator()
     with data_directory() as directory:

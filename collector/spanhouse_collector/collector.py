@@ -16,7 +16,7 @@ from prometheus_client import CollectorRegistry
 from spanhouse_access.senders import Senders
 from spanhouse_runtime.background import start_task, stop_tasks
 from spanhouse_runtime.units import DAY_S
-from spanhouse_storage import DataDirectory, Store, StoreError, native
+from spanhouse_storage import DataDirectory, Store
 from spanhouse_storage.tenant import OWN_TENANT
 from starlette.applications import Starlette
 
@@ -179,12 +179,6 @@ class Collector:
 
     async def start(self) -> None:
         """Recover data of an earlier process, and start all components. Raises OSError, such as for a used address."""
-        if problem := native.find_warning():
-            if not native.is_available() and len(await asyncio.to_thread(self._store.shards.current)) > 1:
-                raise StoreError(f"a cluster with several shards needs the native module, but {problem}")
-            logger.warning("%s", problem)
-        if any(self._store.span_overrides) and not native.is_available():
-            logger.warning("span_roles and sampling_weight_attribute have no effect in the reduced mode")
         if self._claim_exchange:
             await self._claim_exchange.attempt_within(_CLAIMS_SECONDS)
         try:
@@ -338,7 +332,6 @@ class Collector:
                 or next((pipeline.error for pipeline in self._pipelines if pipeline.error), None),
             },
             "quarantined": _total(self._metrics.quarantined_requests),
-            "native": native.status(),
         }
 
     # Deprecated names.
@@ -358,7 +351,6 @@ class Collector:
         """Register functions that supply the current values of gauges whenever metrics are scraped."""
         limiter, metrics = self._receiver.limiter, self._metrics
         metrics.concurrent_requests.set_function(lambda: limiter.requests)
-        metrics.native_available.set(native.is_available())
         metrics.max_requests.set(self._config.max_requests)
         metrics.pending_bytes.set_function(lambda: limiter.reserved_bytes)
         metrics.max_pending_bytes.set(self._config.pending_bytes)

@@ -6,7 +6,6 @@ from typing import Any
 import orjson
 from prometheus_client import CollectorRegistry
 from prometheus_client.exposition import CONTENT_TYPE_LATEST, generate_latest
-from spanhouse_storage import native
 from starlette.applications import Starlette
 from starlette.requests import Request
 from starlette.responses import PlainTextResponse, Response
@@ -24,11 +23,8 @@ def operations_app(registry: CollectorRegistry, status: Callable[[], dict[str, A
     async def metrics(_: Request) -> Response:
         return Response(generate_latest(registry), headers={"content-type": CONTENT_TYPE_LATEST})
 
-    async def api_status(request: Request) -> Response:
-        ingest = status()
-        if request.scope.get("may_see_paths"):  # set by the server, which knows the client
-            ingest["native"] = native.status(with_paths=True)
-        return Response(orjson.dumps({"ingest": ingest, "store": None}), media_type="application/json")
+    async def api_status(_: Request) -> Response:
+        return Response(orjson.dumps({"ingest": status(), "store": None}), media_type="application/json")
 
     return Starlette(
         routes=[

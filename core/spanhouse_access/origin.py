@@ -96,11 +96,6 @@ class Origin:
             return "the request does not name this server as localhost or by a loopback address"
         return None
 
-    @property
-    def may_see_paths(self) -> bool:
-        """Whether an operator may see paths of this machine. Without a login, everybody counts as an operator."""
-        return self.config.is_required or self.why_not_local is None
-
     def proxy_header(self, name: str) -> str:
         """Return all values of a header that only trusted proxies may set, or "" if another peer has sent it."""
         value = ",".join(self.headers.getlist(name))

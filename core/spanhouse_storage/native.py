@@ -8,14 +8,12 @@ from clickhouse_connect.driver.client import Client
 
 from spanhouse_storage.config import NO_OVERRIDES, SpanOverrides
 from spanhouse_storage.engine import TRACES, Signal
-from spanhouse_storage.errors import DataRefused
-from spanhouse_storage.native_install import describe_command
+from spanhouse_storage.errors import DataRefused, StoreError
 
 if TYPE_CHECKING:
     from spanhouse_native import LogCounts, MetricCounts, NameBudgets, TraceCounts
 
 _SCHEMA = 42  # the latest migration that changed the blocks or the arguments
-_CONSEQUENCE = "so Spanhouse runs in the reduced mode, which is slower and has other alerts and answers"
 
 _FULL_METRICS = "SELECT tenant, metric, services FROM metric_limits FINAL WHERE is_full"
 # Each insert reads these. The hour does not end now, so that all series continue after an outage of the store.
@@ -43,15 +41,17 @@ type Blocks = list[tuple[str, bytes]]
 """Tables and their blocks in the format `Native`, in the order of their inserts."""
 
 
+def require_module() -> None:
+    """Raise StoreError unless the module of this version of Spanhouse is installed."""
+    if problem := find_problem():
+        raise StoreError(
+            f"the module spanhouse-native {problem}; install it from the same source as Spanhouse, with `make install` "
+            "or `pip install ./native` in a checkout, and not by its name from a package index"
+        )
+
+
 @cache
 def find_problem() -> str | None:
-    """Return why the module cannot be used and how to install it, or None if it can be used."""
-    if cause := _find_cause():
-        return f"spanhouse-native {cause}, {_CONSEQUENCE}; to end it, run {describe_command()} and restart Spanhouse"
-    return None
-
-
-def _find_cause() -> str | None:
     try:
         import spanhouse_native
     except ImportError as error:
@@ -66,25 +66,6 @@ def _find_cause() -> str | None:
 
 def is_available() -> bool:
     return find_problem() is None
-
-
-def find_warning() -> str | None:
-    """Return why ingest is slower than it could be, and what to do about it."""
-    if problem := find_problem():
-        return problem
-    import spanhouse_native
-
-    if getattr(spanhouse_native, "IS_OPTIMIZED", True):
-        return None
-    return f"spanhouse-native is not optimized; for full speed, run {describe_command()} and restart Spanhouse"
-
-
-def status(*, with_paths: bool = False) -> dict[str, Any]:
-    """Return `ingest.native` of the status API. Both the cause of a problem and its remedy can contain paths."""
-    problem = find_problem()
-    if problem and not with_paths:
-        problem = f"spanhouse-native is not in use, {_CONSEQUENCE}; the log of Spanhouse has the command that ends it"
-    return {"available": is_available(), "problem": problem}
 
 
 def check_traces(body: bytes, too_old: range) -> TraceCounts | None:

@@ -55,7 +55,7 @@ from spanhouse_query.service_map import endpoints as service_map
 from spanhouse_query.services import endpoints as services
 from spanhouse_query.topology import endpoints as topology
 from spanhouse_query.traces import endpoints as traces
-from spanhouse_query.web import link_templates, plain_page, stream
+from spanhouse_query.web import link_templates, stream
 from spanhouse_query.web.stream import CountInserts
 from spanhouse_query.web.web_page import web_page_routes, with_not_found_page
 
@@ -135,7 +135,7 @@ def _add_features(
 ) -> None:
     store, access = operations.store, operations.access
     features = (services, service_map, databases, queues, traces, errors, logs, explain, metric_queries, topology)
-    for feature in (*features, accounts, plain_page, instrumentation, analyze, pods):
+    for feature in (*features, accounts, instrumentation, analyze, pods):
         operations.add(feature.ENDPOINTS)
     pool = store.open_pool(2, store.queries.limits)  # saving must not wait for the queries of panels
     operations.add(bind(dashboards.ENDPOINTS, dashboards.Dashboards(Documents(pool, "dashboard"), shipped_dashboards)))
@@ -157,8 +157,6 @@ def _http_app(operations: Operations, metrics: QueryMetrics) -> Starlette:
     """Return an application that serves the web page and the operations that are registered now."""
     prefix = operations.access.config.path_prefix
     endpoints, web_page, settings = operations.in_routing_order(), web_page_routes(prefix=prefix), operations.settings
-    if not web_page:
-        endpoints.append(replace(plain_page.ENDPOINTS[0], method_and_path="GET /"))
     handlers: dict[str, dict[str, RequestHandler]] = {}
     for endpoint in endpoints:
         adapter = (endpoint.adapter or EndpointAdapter)(

@@ -1,4 +1,4 @@
-"""Checks of the memory and the data directory before a server starts."""
+"""Checks of the native module, the memory and the data directory before a server starts."""
 
 import logging
 import os
@@ -6,7 +6,7 @@ import tempfile
 from pathlib import Path
 
 from spanhouse_runtime.resources import own_resources
-from spanhouse_storage import DataDirectory, StoreError
+from spanhouse_storage import DataDirectory, StoreError, native
 
 from spanhouse_server.configuration.settings import NO_HOME, Settings
 from spanhouse_server.configuration.sizing import memory_warnings
@@ -17,6 +17,10 @@ logger = logging.getLogger("spanhouse")
 
 def check_start(settings: Settings, *, uses_data_dir: bool) -> None:
     """Log what endangers the server. Raises ServerError if it must not start."""
+    try:
+        native.require_module()
+    except StoreError as error:
+        raise ServerError(str(error)) from error
     for warning in memory_warnings(settings, own_resources()):
         logger.warning("%s", warning)
     if not uses_data_dir:

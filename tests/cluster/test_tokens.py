@@ -5,7 +5,6 @@ from spanhouse_storage import METRICS, StoreUnavailable
 
 from tests.cluster.cluster import DATABASE, SHARD_DATABASE
 from tests.cluster.faults import failing_inserts, lagging
-from tests.cluster.services import running_collector, wait_until_stored
 from tests.cluster.traces import SPANS, assert_stored_once, calls, count_on_shard
 from tests.support.metrics import gauge, metrics_request, metrics_segment, number
 from tests.support.spans import segment
@@ -61,15 +60,3 @@ def test_repetition_completes_the_tables_that_views_fill(cluster, tenant, spans_
     assert count_on_shard(first, tenant, "red_1d") == 0
     insert_through_each([*reversed(others), first], cluster, spans_file, tenant, use_views=use_views)
     assert_stored_once(cluster, tenant, SPANS)
-
-
-def test_one_shard_works_without_the_native_module(cluster, tenant, spans_file, tmp_path):
-    database, replicas = "one_shard", cluster.shard(1)
-    cluster.migrate(database, replicas)
-    insert_through_each(replicas, cluster, spans_file, tenant, database=database, use_views=True)
-    flags = cluster.flags(replicas[1], database)
-    with running_collector(tmp_path / "collector", *flags, module="tests.support.without_native") as collector:
-        collector.export(calls(), tenant)
-        wait_until_stored(collector)
-    assert_stored_once(cluster, tenant, 2 * SPANS, database)
-    assert replicas[0].number(f"SELECT count() FROM {database}.spans_v2") == 0

@@ -41,9 +41,7 @@ from tests.engines.traffic import (
 )
 from tests.query.metrics.rollup import age_arrivals
 from tests.support.command import RunningServer, running_server
-from tests.support.effort import IS_RELEASE
 from tests.support.engine_settings import SERVER_ZONE
-from tests.support.native import require_native
 from tests.support.polling import eventually
 from tests.support.spans import SERVER, request, segment, span
 from tests.system.api import query_promql
@@ -52,13 +50,9 @@ pytestmark = pytest.mark.timeout(600)
 
 ORDERS = 4
 HOST_RULES = {"HostCpuHigh", "HostCpuExhausted", "HostMemoryHigh", "HostDiskSpaceLow"}
-# The newest engine has optional functions. Without the native module, it also forbids them.
-WAYS = ("views", "blocks")
-CASES = [
-    pytest.param((release, way), id=f"{release}-{way}")
-    for number, release in enumerate(RELEASES)
-    for way in (WAYS if IS_RELEASE else [WAYS[number % len(WAYS)]])
-]
+# The newest engine has optional functions, which an operator can forbid.
+CASES = [pytest.param((release, False), id=release) for release in RELEASES]
+CASES.append(pytest.param(("newest", True), id="newest-without-previews"))
 
 
 @dataclass
@@ -67,28 +61,23 @@ class Installation:
     server: RunningServer
     store: Store
     trace_id: str
-    uses_views: bool
     forbids_previews: bool
 
 
 @pytest.fixture(scope="module", params=CASES)
 def shop(request, tmp_path_factory):
-    release, way = request.param
-    if way == "blocks":
-        require_native()
+    release, forbids_previews = request.param
     directory = tmp_path_factory.mktemp("shop")
-    forbids_previews = (release, way) == ("newest", "views")
-    module = "spanhouse_cli" if way == "blocks" else "tests.support.without_native"
     now = time.time_ns()
     spans = orders(now - 3 * MINUTE, now - 4 * MINUTE, now - 5 * MINUTE, now - 2 * HOUR)
     metrics = shop_metrics(now - 150 * MINUTE, now + 10 * MINUTE, now - 3 * HOUR)
     with EngineServer(directory / "engine", release, feature_tier=2 if forbids_previews else 0) as engine:
         options = [*engine.flags, *QUIET, "--query-timeout=2m", f"--alerting-file={_write_host_rules(directory)}"]
-        with running_server("up", directory / "data", *options, cold=True, module=module) as server:
+        with running_server("up", directory / "data", *options, cold=True) as server:
             send(server, spans, order_logs(spans), metrics, overloaded_host())
             with engine.open() as store:
                 trace_id = spans.resource_spans[0].scope_spans[0].spans[0].trace_id.hex()
-                yield Installation(release, server, store, trace_id, way == "views", forbids_previews)
+                yield Installation(release, server, store, trace_id, forbids_previews)
 
 
 def _write_host_rules(directory):
@@ -129,7 +118,7 @@ def test_flooding_network_is_found(shop, tmp_path):
     clients += [(minute, f"2001:db8::{number}") for number in range(600)]
     spans = [span(kind=SERVER, start=start, attributes={"client.address": address}) for start, address in clients]
     (tmp_path / "segment").write_bytes(segment([request({"web": spans}).SerializeToString()], tenant="flooded"))
-    shop.store.insert_segment(tmp_path / "segment", "flooded", use_views=shop.uses_views)
+    shop.store.insert_segment(tmp_path / "segment", "flooded")
 
     anyio.run(FloodCounter(TenantQueries(shop.store, "flooded")).update, (minute + MINUTE) // 10**6, 0)
 
@@ -140,7 +129,7 @@ def test_flooding_network_is_found(shop, tmp_path):
 def test_repeated_inserts_are_stored_once(shop, tmp_path):
     (tmp_path / "segment").write_bytes(segment([orders(time.time_ns()).SerializeToString()], tenant="repeated"))
     for holder in ("first", "second"):
-        shop.store.insert_segment(tmp_path / "segment", "repeated", use_views=shop.uses_views)
+        shop.store.insert_segment(tmp_path / "segment", "repeated")
         shop.store.command(
             f"INSERT INTO leases (name, epoch, holder) SELECT 'repeated', 1, '{holder}' "
             "SETTINGS insert_deduplicate = 1, insert_deduplication_token = 'repeated-1'"

@@ -5,9 +5,9 @@ import pytest
 from tests.alerting.delivery.recipients import http_recipient
 from tests.manual.reader import SERVER_OPTIONS, Reader
 from tests.support.command import running_server
-from tests.web_page.conftest import browser, built_page, session
+from tests.web_page.conftest import browser, session
 
-__all__ = ["browser", "built_page", "session"]
+__all__ = ["browser", "session"]
 
 
 @pytest.fixture(scope="package")

@@ -34,7 +34,6 @@ def test_fault_delays_the_calls_of_the_cart_and_prints_a_link(new_reader, url):
     assert new_reader.wait_for(calls_are_delayed)
 
 
-@pytest.mark.usefixtures("built_page")
 def test_make_demo_shows_the_shop_in_the_web_ui(new_reader, url, browser):
     shutil.copy(ROOT / "Makefile", new_reader.directory)
     shutil.copytree(ROOT / "tools/make", new_reader.directory / "tools/make")

@@ -11,7 +11,7 @@ from tests.web_page.test_analyze import cells, pick
 from tests.web_page.test_dashboards import button, panel, select_template
 from tests.web_page.user import Device, User
 
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("built_page")]
+pytestmark = pytest.mark.slow
 
 
 @pytest.fixture(scope="module")

@@ -15,7 +15,7 @@ from spanhouse_storage import known_migrations
 from starlette.testclient import TestClient
 
 from tests.query.service import Service
-from tests.support.spans import CLIENT, CONSUMER, PRODUCER, SECOND, SERVER, request, span
+from tests.support.spans import CLIENT, SECOND, SERVER, request, span
 
 pytestmark = pytest.mark.slow
 
@@ -110,52 +110,6 @@ def test_requests_are_counted(observed_service):
     assert samples[counted, ("route", "/api/v1/services/{service}/operations"), ("status", "200")] == 1
     assert samples["spanhouse_query_request_duration_seconds_count", services] == 2
     assert samples[("spanhouse_ingest_spans_total",)] == 3
-
-
-@on_one_engine
-def test_plain_page_shows_services_calls_and_traces(observed_service):
-    spans = example_spans()
-    observed_service.feed([request(spans)], tenant="default")
-
-    page = observed_service.response("/plain")
-
-    assert page.headers["content-type"].startswith("text/html")
-    assert "default-src 'none'" in page.headers["content-security-policy"]
-    assert "cart &amp; co" in page.text
-    assert "GET &lt;b&gt;" in page.text
-    assert f'href="/api/v1/traces/{spans["web"][0].trace_id.hex()}"' in page.text
-    assert "<svg" in page.text
-    assert "http://" not in page.text.replace("http://www.w3.org", "")
-
-
-@on_one_engine
-def test_plain_page_draws_peers_and_queue_times(observed_service):
-    start = time.time_ns() - 60 * SECOND
-    calls = [{"db.system.name": "redis"}, {"server.address": "<elsewhere>"}]
-    peers = [span(kind=CLIENT, parent=b"\1" * 8, start=start, attributes=attributes) for attributes in calls]
-    queue = {"messaging.destination.name": "jobs"}
-    send = span(kind=PRODUCER, start=start, duration=SECOND // 1000, attributes=queue)
-    receive = span(kind=CONSUMER, parent=send, start=start + SECOND // 200, attributes=queue)
-    observed_service.feed([request({"web": [*peers, send], "worker": [receive]})], tenant="default")
-
-    page = observed_service.response("/plain").text
-
-    for place in (
-        'class="database"><title>redis',
-        'class="external"><title>&lt;elsewhere&gt;',
-        'class="messaging"><title>jobs',
-    ):
-        assert place in page
-    assert "waits 4 ms" in page
-    assert "redis <small>database</small>" in page
-
-
-@on_one_engine
-def test_plain_page_without_data_shows_how_to_send_some(observed_service):
-    page = observed_service.response("/plain").text
-
-    assert "OTEL_EXPORTER_OTLP_ENDPOINT=http://127.0.0.1:14318" in page
-    assert "127.0.0.1:14317" in page
 
 
 @on_one_engine

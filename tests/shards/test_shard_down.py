@@ -26,7 +26,6 @@ QUERIES = (
     "/api/services",
     "/tempo/api/search",
     "/prometheus/api/v1/query?query=up",
-    "/plain",
 )
 DOWN = "the shard 02 is down"
 

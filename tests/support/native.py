@@ -1,17 +1,10 @@
-"""Tests with and without spanhouse-native, which `make install` builds if cargo is installed."""
+"""Tests with and without spanhouse-native."""
 
-import os
-
-import pytest
 from spanhouse_storage import native
 
 
 def require_native():
-    """Skip a test if the module is missing, or fail with NATIVE_BUILD=required."""
-    if problem := native.find_problem():
-        if os.environ.get("NATIVE_BUILD") == "required":
-            pytest.fail(problem)
-        pytest.skip(problem)
+    native.require_module()
 
 
 def remove_native(patch):

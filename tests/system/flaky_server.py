@@ -1,8 +1,7 @@
 """Run the `spanhouse` command with a store that fails at random.
 
-One insert in twenty fails before its rows are stored, and one in twenty afterwards; a segment has several inserts. One
-start in three lacks spanhouse-native. The file in the environment variable FAILURES gets a character for each failure:
-BEFORE or AFTER.
+One insert in twenty fails before its rows are stored, and one in twenty afterwards; a segment has several inserts. The
+file in the environment variable FAILURES gets a character for each failure: BEFORE or AFTER.
 """
 
 import os
@@ -10,11 +9,10 @@ import random
 from pathlib import Path
 
 from spanhouse_cli.main import main
-from spanhouse_storage import Store, StoreUnavailable, native
+from spanhouse_storage import Store, StoreUnavailable
 
 BEFORE, AFTER = b"-", b"."
 FAILURE_RATE = 0.05
-RATE_WITHOUT_NATIVE = 1 / 3
 
 
 def add_failures(insert, log):
@@ -35,6 +33,4 @@ def add_failures(insert, log):
 if __name__ == "__main__":
     for method in ("insert_segment", "insert_block"):
         setattr(Store, method, add_failures(getattr(Store, method), Path(os.environ["FAILURES"])))
-    if random.random() < RATE_WITHOUT_NATIVE:
-        native.find_problem = lambda: "spanhouse-native is not installed"
     main()

@@ -39,16 +39,14 @@ def kill_at_first_part(clickhouse, directory, partition):
     return tracer
 
 
-def send_during_crash(directory, table, partition_format, module):
+def send_during_crash(directory, table, partition_format):
     """Return the totals of the tables and the quarantined files, after the collector has emptied its log."""
     clickhouse, start = ProfileServer(directory / "clickhouse"), time.time_ns() - SECOND_NS
     partition = time.strftime(partition_format, time.gmtime(start // SECOND_NS))
     with ExitStack() as stack:
         with clickhouse:
             store = stack.enter_context(clickhouse.open())
-            server = stack.enter_context(
-                running_server("up", directory / "data", *clickhouse.flags(), *QUIET, module=module)
-            )
+            server = stack.enter_context(running_server("up", directory / "data", *clickhouse.flags(), *QUIET))
             (row,) = store.rows(f"SELECT data_paths[1] AS path FROM system.tables WHERE name = '{table}'")
             with kill_at_first_part(clickhouse, row["path"], partition):
                 try:
@@ -67,12 +65,6 @@ def send_during_crash(directory, table, partition_format, module):
 def test_segment_is_stored_once(tmp_path, table, partition_format):
     require_native()
 
-    totals, quarantined = send_during_crash(tmp_path, table, partition_format, "spanhouse_cli")
+    totals, quarantined = send_during_crash(tmp_path, table, partition_format)
 
     assert (totals, quarantined) == (dict.fromkeys(totals, SPANS), [])
-
-
-def test_spans_that_the_views_cannot_store_again_are_kept_in_quarantine(tmp_path):
-    totals, quarantined = send_during_crash(tmp_path, "spans", "%Y%m%d", "tests.support.without_native")
-
-    assert (totals["spans"], len(quarantined)) == (0, 1)

@@ -17,7 +17,6 @@ from tests.support.command import FREE_PORTS, run_command, running_server
 from tests.support.geo import ADDRESSES, UNKNOWN_ADDRESS, running_geo_server, write_mmdb
 from tests.support.logs import logs_request, record, wait_for_records
 from tests.support.metrics import gauge, metrics_request, number
-from tests.support.native import require_native
 from tests.support.polling import eventually
 from tests.support.spans import request, span
 from tests.support.stores import EmbeddedStores
@@ -80,17 +79,13 @@ def send_invalid_requests(server):
     }
 
 
-@pytest.mark.parametrize("module", ["spanhouse_cli", "tests.support.without_native"], ids=["native", "python"])
-def test_markers_are_in_no_file_backup_or_log(module, tmp_path, pytestconfig):
-    languages = ["python"]
-    if module == "spanhouse_cli":
-        require_native()
-        languages += ["node", "java"]
+def test_markers_are_in_no_file_backup_or_log(tmp_path, pytestconfig):
+    languages = ["python", "node", "java"]
     data_dir, backups, rules = tmp_path / "data", tmp_path / "backups", tmp_path / "privacy.yaml"
     rules.write_text("- drop: '*secret'\n")
     options = ["--privacy=strict", f"--privacy-file={rules}", "--no-local-agent", "--log-level=debug"]
     long_segments = ["--segment-age=60s", "--metrics-segment-age=60s"]
-    with running_server("up", data_dir, *options, *long_segments, module=module) as server:
+    with running_server("up", data_dir, *options, *long_segments) as server:
         if "java" in languages:
             installed_services(pytestconfig).send_markers(server.http_url, MARKER)
             run_java(tmp_path, "SendMarkers.java", server.grpc_url, MARKER)
@@ -100,7 +95,7 @@ def test_markers_are_in_no_file_backup_or_log(module, tmp_path, pytestconfig):
         server.stop(signal.SIGKILL)
     assert find_markers(responses | read_files(tmp_path)) == []
 
-    with running_server("up", data_dir, *options, module=module) as server:
+    with running_server("up", data_dir, *options) as server:
         eventually(lambda: is_log_empty(server))
         backups.mkdir()
         assert run_command("backup", str(backups), "--data-dir", str(data_dir)).returncode == 0
@@ -159,19 +154,18 @@ def find_addresses(contents):
     return [name for name, content in contents.items() if any(address in content for address in addresses)]
 
 
-@pytest.mark.parametrize("module", ["spanhouse_cli", "tests.support.without_native"], ids=["native", "python"])
-def test_countries_reach_the_disk_instead_of_addresses(module, tmp_path):
+def test_countries_reach_the_disk_instead_of_addresses(tmp_path):
     trace_id = bytes(range(16))
     options = ["--no-local-agent", "--log-level=debug"]
     long_segments = ["--segment-age=60s", "--metrics-segment-age=60s"]
-    with running_geo_server(tmp_path, *options, *long_segments, module=module) as server:
+    with running_geo_server(tmp_path, *options, *long_segments) as server:
         send_addresses(server, trace_id)
         server.stop(signal.SIGKILL)
     files = read_files(tmp_path)
     assert any(b"JP-13" in content for content in files.values()), "the search cannot read the WAL"
     assert find_addresses(files) == []
 
-    with running_geo_server(tmp_path, *options, module=module) as server:
+    with running_geo_server(tmp_path, *options) as server:
         eventually(lambda: is_log_empty(server))
         spans = [stored for _, stored in get_spans(server, trace_id.hex())]
         countries = {stored.name: decode_attributes(stored.attributes).get(COUNTRY) for stored in spans}

@@ -20,7 +20,6 @@ from tests.support.earlier_version import (
     provide_earlier_native,
 )
 from tests.support.logs import logs_request, record
-from tests.support.native import require_native
 from tests.support.polling import eventually
 from tests.support.spans import request
 from tests.system.api import query_promql, wait_for_rollup
@@ -101,16 +100,13 @@ def release(request, tmp_path_factory, pytestconfig):
     return request.param, data
 
 
-@pytest.mark.parametrize("module", ["spanhouse_cli", "tests.support.without_native"], ids=["native", "reduced"])
-def test_segments_are_stored_once(release, tmp_path, module):
-    if module == "spanhouse_cli":
-        require_native()
+def test_segments_are_stored_once(release, tmp_path):
     name, earlier_data = release
     # ClickHouse cannot recognize what the earlier views of logs have stored, so such segments are not inserted again.
     quarantined = (PARTLY_STORED, FULLY_STORED) if name == "third-views" else ()
     data = shutil.copytree(earlier_data, tmp_path / "data", symlinks=True)
 
-    with running_server("up", data, *FLAGS, module=module) as server:
+    with running_server("up", data, *FLAGS) as server:
         wait_for_empty_log(server)
         wait_for_rollup(server)
         for tenant in TENANTS:

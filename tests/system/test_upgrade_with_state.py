@@ -76,7 +76,9 @@ def owner_of(server):
 
 
 def uses_native(server):
-    return server.get_json("/api/v1/status")["ingest"]["native"]["available"]
+    """Return whether a server has its native module. Releases up to 0.6.0 also ran without it."""
+    ingest = server.get_json("/api/v1/status")["ingest"]
+    return "native" not in ingest or ingest["native"]["available"]
 
 
 def store_state(server, upgrade):

@@ -10,7 +10,6 @@ from collections.abc import Iterator
 import pytest
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
 from playwright.sync_api import Browser, sync_playwright
-from spanhouse_query.web.web_page import BUILD_DIRECTORY
 
 from tests.support.command import RunningServer
 from tests.support.polling import eventually
@@ -59,13 +58,7 @@ def _skip_or_fail(reason: str) -> None:
 
 
 @pytest.fixture(scope="package")
-def built_page() -> None:
-    if not (BUILD_DIRECTORY / "index.html").exists():
-        _skip_or_fail("the page is not built: see `make install`")
-
-
-@pytest.fixture(scope="package")
-def server(tmp_path_factory: pytest.TempPathFactory, built_page: None) -> Iterator[RunningServer]:
+def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningServer]:
     with quiet_server(tmp_path_factory.mktemp("page")) as server:
         store_cart_traces(server)
         yield server

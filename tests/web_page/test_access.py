@@ -25,7 +25,7 @@ TRACE_IDS = {"shop": b"\x5a" * 16, "bank": b"\xba" * 16}
 
 
 @pytest.fixture(scope="module")
-def secured(tmp_path_factory, provider, built_page):
+def secured(tmp_path_factory, provider):
     """Start a server with a trace in each of two tenants, and an incident in `default`."""
     directory, address = tmp_path_factory.mktemp("access"), f"127.0.0.1:{free_port()}"
     (directory / "secret").write_text("client secret")

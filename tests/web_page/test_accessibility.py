@@ -20,7 +20,7 @@ TRACE = "/traces/TRACE"
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory: pytest.TempPathFactory, built_page: None) -> Iterator[RunningServer]:
+def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningServer]:
     """Start a server with the built-in rules, so that their list is checked too."""
     with running_server("up", tmp_path_factory.mktemp("axe") / "data", *NO_SELF_TELEMETRY) as server:
         store_cart_traces(server)

@@ -13,7 +13,7 @@ pytestmark = pytest.mark.slow
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory, built_page):
+def server(tmp_path_factory):
     with quiet_server(tmp_path_factory.mktemp("agents")) as server:
         yield server
 

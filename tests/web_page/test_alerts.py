@@ -62,7 +62,7 @@ def directory(tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def server(directory, webhook, built_page):
+def server(directory, webhook):
     """Start a server with an incident of cart, whose notification the receiver `team` refuses."""
     path = write_files(directory, webhook.url, rules=RULES, **SETTINGS)
     with running_server("up", directory / "data", f"--alerting-file={path}", *NO_SELF_TELEMETRY) as server:
@@ -495,7 +495,7 @@ def test_view_is_accessible_and_fits_a_phone(server, browser, path, button):
         assert fits(page, 390)
 
 
-def test_without_alerting_the_page_is_hidden_and_nothing_is_polled(browser, tmp_path, built_page):
+def test_without_alerting_the_page_is_hidden_and_nothing_is_polled(browser, tmp_path):
     with (
         running_server("up", tmp_path / "data", SPANHOUSE_ALERTING="false") as server,
         browser.new_context() as context,
@@ -516,7 +516,7 @@ def test_without_alerting_the_page_is_hidden_and_nothing_is_polled(browser, tmp_
         assert (sum("/alerts/summary" in url for url in urls), session.problems) == (1, [])
 
 
-def test_level_of_an_incident_is_accepted_as_usual(browser, tmp_path, built_page):
+def test_level_of_an_incident_is_accepted_as_usual(browser, tmp_path):
     now = time.time_ns()
     ages = range(-600 * SECOND, 1800 * SECOND, 2 * SECOND)
     spans = [
@@ -536,7 +536,7 @@ def test_level_of_an_incident_is_accepted_as_usual(browser, tmp_path, built_page
         expect(page.get_by_text("Ended because it was accepted as usual", exact=True)).to_be_visible()
 
 
-def test_silent_service_is_marked_as_retired(browser, tmp_path, built_page):
+def test_silent_service_is_marked_as_retired(browser, tmp_path):
     now = time.time_ns()
     spans = {
         name: [span("GET /", kind=SERVER, start=now - age * SECOND) for age in range(last_age, 3600, 2)]

@@ -36,7 +36,7 @@ def requests(minutes: range, milliseconds: int) -> list[Span]:
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory: pytest.TempPathFactory, built_page: None) -> Iterator[RunningServer]:
+def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningServer]:
     directory = tmp_path_factory.mktemp("charts")
     with running_server("up", directory / "data", "--no-alerting", *NO_SELF_TELEMETRY) as server:
         store_shop(server)

@@ -38,7 +38,7 @@ def target():
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory, target, built_page):
+def server(tmp_path_factory, target):
     """Start a server with a check that is down, and one in a location without agents."""
     directory = tmp_path_factory.mktemp("checks")
     (directory / "checks.yaml").write_text(CHECKS.format(broken=BROKEN, url=target.url))

@@ -49,7 +49,7 @@ def start_server(directory):
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory, built_page):
+def server(tmp_path_factory):
     with start_server(tmp_path_factory.mktemp("countries")) as server:
         send_checkouts(server)
         yield server
@@ -63,7 +63,7 @@ def unplaced(parent):
     return parent.get_by_role("list", name="Not on the map").get_by_role("listitem")
 
 
-def test_addresses_appear_as_countries_and_never_reach_the_disk(tmp_path, browser, built_page):
+def test_addresses_appear_as_countries_and_never_reach_the_disk(tmp_path, browser):
     with start_server(tmp_path) as server, browser.new_context() as context:
         send_checkouts(server)
         session = BrowserSession(context.new_page(), server.url)

@@ -15,7 +15,7 @@ pytestmark = pytest.mark.slow
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory, built_page):
+def server(tmp_path_factory):
     data = tmp_path_factory.mktemp("damage") / "data"
     with running_server("up", data, *QUIET) as server:
         server.export(request({"shop": [span() for _ in range(7)]}))

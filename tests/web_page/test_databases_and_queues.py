@@ -36,7 +36,7 @@ def queries(text: str, count: int, milliseconds: int, namespace: str = "shop", s
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory: pytest.TempPathFactory, built_page: None) -> Iterator[RunningServer]:
+def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningServer]:
     orders, mails = send("orders"), send("mails", every=3 * SECOND)
     spans = {
         "shop": [*orders, *mails, *send(UNUSUAL), *queries("SELECT * FROM carts WHERE id =", 180, 1)],

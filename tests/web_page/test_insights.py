@@ -15,7 +15,7 @@ END = last_weekday(3, 12)
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory, embedded_stores, built_page):
+def server(tmp_path_factory, embedded_stores):
     data_dir = tmp_path_factory.mktemp("insights") / "data"
     with embedded_stores.open(data_dir / "engine") as store:
         store_history(store, "default", END)

@@ -32,7 +32,7 @@ DEVICES = [
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory: pytest.TempPathFactory, built_page: None) -> Iterator[RunningServer]:
+def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningServer]:
     with running_server("up", tmp_path_factory.mktemp("jobs") / "data", "--no-alerting", *NO_SELF_TELEMETRY) as server:
         for request in shop_requests():
             server.export(request)

@@ -70,7 +70,7 @@ def send_previous_conventions(server):
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory, built_page):
+def server(tmp_path_factory):
     directory = tmp_path_factory.mktemp("models")
     with (
         running_server("up", directory / "data", "--no-local-agent", *NO_SELF_TELEMETRY) as server,

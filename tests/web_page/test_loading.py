@@ -31,7 +31,7 @@ INSTANCES_PARTS = {
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory, built_page):
+def server(tmp_path_factory):
     resource, start = {"host.name": "first"}, time.time_ns() - 60 * SECOND
     spans = request({"web": [span(kind=SERVER, start=start) for _ in range(20)]})
     spans.resource_spans[0].resource.attributes.extend(key_values(resource))

@@ -121,7 +121,7 @@ def test_printed_page_is_light_and_cuts_nothing_off(session):
     assert page.locator("pre, table").evaluate_all("nodes => nodes.every(node => node.scrollWidth <= node.clientWidth)")
 
 
-def test_search_works_without_a_server_and_with_a_misspelled_word(built_page, browser):
+def test_search_works_without_a_server_and_with_a_misspelled_word(browser):
     with browser.new_context(offline=True) as context:
         page = context.new_page()
         page.goto((BUILD_DIRECTORY / "manual/docs/README.html").as_uri())
@@ -143,7 +143,7 @@ def test_page_is_accessible_and_has_the_screenshots_of_the_theme(session, system
     assert Axe().run(page).response["violations"] == []
 
 
-def test_indented_commands_are_code(built_page):
+def test_indented_commands_are_code():
     assert "<code>make demo" in (BUILD_DIRECTORY / "manual/CONTRIBUTING.html").read_text()
 
 

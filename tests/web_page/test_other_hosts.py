@@ -50,7 +50,7 @@ def node_exporter_metrics(now: int, percent: int) -> list[Metric]:
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory: pytest.TempPathFactory, built_page: None) -> Iterator[RunningServer]:
+def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningServer]:
     with quiet_server(tmp_path_factory.mktemp("hosts")) as server:
         now = time.time_ns()
         hosts = [

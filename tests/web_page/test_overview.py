@@ -26,7 +26,7 @@ MESSAGES = ["the bank does not answer", "the card is declined"]
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory: pytest.TempPathFactory, built_page: None) -> Iterator[RunningServer]:
+def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningServer]:
     spans = {"ads": [], "payment": []}
     for index, start in enumerate(range(END - 20 * MINUTE, END, 3 * SECOND)):
         common = {"kind": SERVER, "start": start, "duration": 10 * MILLISECOND}

@@ -40,7 +40,7 @@ def proxy(request):
 
 
 @pytest.fixture(scope="module")
-def site(proxy, tmp_path_factory, provider, built_page):
+def site(proxy, tmp_path_factory, provider):
     (prefix, slash), directory, port = proxy, tmp_path_factory.mktemp("prefix"), free_port()
     origin, root = f"http://127.0.0.1:{port}", span("GET /cart", kind=SERVER, error=True)
     (directory / "secret").write_text("client secret")
@@ -131,9 +131,6 @@ def test_user_signs_in_shares_downloads_and_signs_out(site, visitor, provider):
 
 
 def test_links_of_the_server_have_the_prefix_and_direct_requests_need_none(site, visitor):
-    headers = {"Authorization": f"Bearer {site.token}"}
-    links = re.findall('href="(/.*?)"', visitor.page.request.get(f"{site.url}/plain", headers=headers).text())
-    assert {visitor.page.request.get(site.origin + link, headers=headers).status for link in links} == {200}
     assert site.client.get("/openapi.json")["servers"] == [{"url": site.prefix}]
     alerts = eventually(lambda: site.client.get("/alertmanager/api/v2/alerts"))
     assert alerts[0]["generatorURL"].startswith(f"{site.url}/")

@@ -19,7 +19,7 @@ BEFORE, AFTER = range(-5, -1), range(-1, 15)
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory, built_page):
+def server(tmp_path_factory):
     directory = tmp_path_factory.mktemp("pods") / "data"
     with running_server("up", directory, "--metrics-segment-age=200ms", *NO_SELF_TELEMETRY) as server:
         yield server

@@ -26,7 +26,7 @@ DESKTOP = Device(1280, 720, "mouse", "light")
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory: pytest.TempPathFactory, built_page: None) -> Iterator[RunningServer]:
+def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningServer]:
     """Start a separate server, so that the rules of these tests end with them."""
     with quiet_server(tmp_path_factory.mktemp("rules")) as server:
         yield server

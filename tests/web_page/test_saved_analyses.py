@@ -23,7 +23,7 @@ QUOTED_NAME = 'a" or "b'
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory: pytest.TempPathFactory, built_page: None) -> Iterator[RunningServer]:
+def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningServer]:
     """Start a separate server, so that the rule ends with these tests."""
     with quiet_server(tmp_path_factory.mktemp("saved")) as server:
         queries = ("acme", 300), ("acme", 400), (QUOTED_NAME, 20)

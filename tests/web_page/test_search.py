@@ -75,7 +75,7 @@ def trace_links(page: Page) -> Locator:
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory: pytest.TempPathFactory, built_page: None) -> Iterator[RunningServer]:
+def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningServer]:
     with quiet_server(tmp_path_factory.mktemp("search")) as server:
         spans = {
             "importer": [IMPORT, *ROWS, ORDER],

@@ -66,7 +66,7 @@ def create_traffic() -> Traffic:
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory: pytest.TempPathFactory, built_page: None) -> Iterator[RunningServer]:
+def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningServer]:
     with quiet_server(tmp_path_factory.mktemp("services")) as server:
         resources = [resource for export in create_traffic().exports() for resource in export.resource_spans]
         body = ExportTraceServiceRequest(resource_spans=resources).SerializeToString()

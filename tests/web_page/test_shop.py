@@ -1,7 +1,5 @@
 """The main task of each page, by mouse and by keyboard, with live data from the demo shop."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass

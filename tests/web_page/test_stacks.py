@@ -14,7 +14,7 @@ FRAMES = ["Event.wait (threading.py:629)", "retry_payment (shop.py:46)", "order 
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory, built_page):
+def server(tmp_path_factory):
     with quiet_server(tmp_path_factory.mktemp("stacks")) as server:
         latest = sampled_span(f"{RETRY} 500\nmalformed\n{BLOCKED} 200\n[other] 100")
         server.export(sampled_request([latest, sampled_span(f"{RETRY} 200", seconds_ago=90)]))

@@ -18,7 +18,7 @@ RECORD = ("db.internal.example", "A")
 
 
 @pytest.fixture
-def server(tmp_path, built_page):
+def server(tmp_path):
     (tmp_path / "checks.yaml").write_text("checks: {payroll: {heartbeat: 1d}}")
     options = ("--access=required", "--metrics-segment-age=200ms", f"--checks-file={tmp_path}/checks.yaml")
     with running_server("up", tmp_path / "data", *options, *NO_SELF_TELEMETRY) as server:
@@ -81,7 +81,7 @@ def test_heartbeat_and_dns_check_fail_and_recover_in_public(server, admin, visit
         assert violations(page) == []
         expect(visitor.page.get_by_role("heading")).to_have_text(["Some systems are down", "Backup", "Database"])
         assert re.findall(r"payroll|example|192\.0|127\.0|local|disk|exit|(?i:dns)", visitor.page.content()) == []
-        for path in ("/api/v1/checks", "/api/v1/checks/Backup", "/api/v1/status", "/api/v1/alerts", "/plain"):
+        for path in ("/api/v1/checks", "/api/v1/checks/Backup", "/api/v1/status", "/api/v1/alerts"):
             assert visitor.page.request.get(server.url + path).status == 401
 
         name_server.records[RECORD] = ["192.0.2.1"]

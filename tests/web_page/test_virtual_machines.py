@@ -16,7 +16,7 @@ ODD_NAME = '<b>"mail" ü'
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory, built_page):
+def server(tmp_path_factory):
     with quiet_server(tmp_path_factory.mktemp("machines")) as server:
         yield server
 

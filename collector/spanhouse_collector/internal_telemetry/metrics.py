@@ -178,11 +178,6 @@ class CollectorMetrics(DeclaredMetrics):
     )
 
     # Exporter
-    native_available = gauge(
-        "spanhouse_native_module_available",
-        "",
-        "1 with the module spanhouse-native, 0 if `spanhouse status` reports a problem with it.",
-    )
     segments = counter(
         "spanhouse_segments_total",
         "segments",

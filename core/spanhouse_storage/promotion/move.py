@@ -27,7 +27,7 @@ from spanhouse_storage.promotion.files import Progress, PromotionFiles
 from spanhouse_storage.promotion.plan import Plan, make_plan
 from spanhouse_storage.promotion.switch import copy_state
 from spanhouse_storage.promotion.tables import Key, read_tables
-from spanhouse_storage.promotion.target import delete_state, require_empty, require_native
+from spanhouse_storage.promotion.target import delete_state, require_empty
 from spanhouse_storage.retention import copy_retention
 from spanhouse_storage.store import Store, open_store
 
@@ -114,7 +114,6 @@ class Move:
         self._close_other()
         target, pool = self._open_other(config)
         check_schema(target)
-        require_native(target)
         if self._progress.phase == "requested":
             require_empty(target)
             self._save(phase="switching")

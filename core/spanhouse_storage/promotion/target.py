@@ -6,7 +6,6 @@ from collections.abc import Callable, Sequence
 from contextlib import closing
 from itertools import product
 
-from spanhouse_storage import native
 from spanhouse_storage.cluster_admin.servers import join_servers, require_shared_tables
 from spanhouse_storage.config import ServerConfig, StoreConfig
 from spanhouse_storage.errors import StoreError
@@ -33,7 +32,6 @@ def create_target(config: ServerConfig, urls: Sequence[str], report: Callable[[s
             require_shared_tables(target)
         _require_privileges(target)
         _require_silent_views(target)
-        require_native(target)
 
 
 def require_empty(target: Store) -> None:
@@ -43,11 +41,6 @@ def require_empty(target: Store) -> None:
                 f"the database {target.layout.database!r} has data of another Spanhouse, such as in its table {table}; "
                 "choose an empty one with --store-database"
             )
-
-
-def require_native(target: Store) -> None:
-    if (problem := native.find_problem()) and len(target.shards.current()) > 1:
-        raise StoreError(f"a cluster with several shards needs the native module, but {problem}")
 
 
 def delete_state(target: Store) -> None:

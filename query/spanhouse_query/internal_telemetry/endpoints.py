@@ -11,7 +11,7 @@ from prometheus_client.exposition import choose_encoder
 from pydantic import BaseModel, Field
 from spanhouse_access.roles import Action
 from spanhouse_runtime.units import SECOND_NS
-from spanhouse_storage import SchemaError, StoreError, check_schema, native
+from spanhouse_storage import SchemaError, StoreError, check_schema
 from spanhouse_storage.cluster.health import find_shard_error
 from spanhouse_storage.errors import PartUnreadable
 from spanhouse_storage.tenant import OWN_TENANT
@@ -179,8 +179,6 @@ async def status(process: Process, context: RequestContext, parameters: NoParame
         store["damaged_parts"] = list(map(describe_part, context.reader.store.damage.entries)) or None
         warnings = (warning_for_version(store["engine"]), context.reader.store.span_key.warning)
         store["warnings"] = list(filter(None, warnings)) or None
-        if collector and "native" in collector:
-            collector["native"] = native.status(with_paths=context.origin.may_see_paths)
     else:
         collector = collector and _restrict_to_tenant(collector, context.reader.tenant)
     if context.reader.size_cutoff > max(0, context.reader.now - context.settings.retention.spans_and_logs * SECOND_NS):
@@ -226,7 +224,7 @@ async def _read_contents(reader: Reader) -> dict[str, Any]:
 
 def _restrict_to_tenant(ingest: dict[str, Any], tenant: str) -> dict[str, Any]:
     """Return the status of a collector with its state and the counts of one tenant. All other values are null."""
-    visible = dict.fromkeys(ingest) | {name: ingest[name] for name in ("state", "native") if name in ingest}
+    visible = dict.fromkeys(ingest) | {"state": ingest["state"]}
     for name, counts in ingest.items():
         if isinstance(counts, dict) and "accepted" in counts and "stored" in counts:
             visible[name] = dict.fromkeys(counts) | {

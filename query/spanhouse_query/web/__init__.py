@@ -1,1 +1,1 @@
-"""The web page, its event stream, and a plain page that works without scripts."""
+"""The web page, the manual, and the event stream of the page."""

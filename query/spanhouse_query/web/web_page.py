@@ -59,11 +59,7 @@ _API_PREFIXES = ("/api/", "/v1/")
 
 
 def web_page_routes(directory: Path = BUILD_DIRECTORY, prefix: str = "") -> list[BaseRoute]:
-    """Return the routes of the web page, or an empty list if its static files are not built."""
-    document = directory / "index.html"
-    if not document.exists():
-        return []
-    template, assets = document.read_text("utf-8"), Assets(directory)
+    template, assets = (directory / "index.html").read_text("utf-8"), Assets(directory)
     headers = _document_headers(template)
 
     def page_route(path: str) -> Route:
@@ -119,10 +115,7 @@ def with_not_found_page(
     handle_error: ErrorHandler, directory: Path = BUILD_DIRECTORY, prefix: str = ""
 ) -> ErrorHandler:
     """Extend a handler of HTTP errors: browsers that open an unknown path outside the API get the web page."""
-    document = directory / "index.html"
-    if not document.exists():
-        return handle_error
-    html = add_prefix(document.read_text("utf-8"), prefix)
+    html = add_prefix((directory / "index.html").read_text("utf-8"), prefix)
     headers = _document_headers(html)
 
     async def handle(request: Request, error: Exception) -> Response:

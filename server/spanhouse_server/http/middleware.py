@@ -63,9 +63,8 @@ class OperatorsMiddleware:
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         app = self._app
-        call = Call.from_request(self._access, Request(scope))
-        scope["may_see_paths"] = call.origin.may_see_paths
         if self._access.config.is_required and scope["path"] not in self._open_paths:
+            call = Call.from_request(self._access, Request(scope))
             try:
                 with report_refusals(self._access):
                     await (await admit(self._access, call, Audience.OPERATORS)).record()

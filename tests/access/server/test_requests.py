@@ -216,4 +216,8 @@ def test_public_names_are_rejected_on_loopback_except_that_of_public_url(require
 
 def test_page_is_public_and_its_data_is_not(required):
     with required.client() as client:
-        assert [client.get(path).status_code for path in ("/traces", "/icon.svg", "/plain")] == [200, 200, 401]
+        assert [client.get(path).status_code for path in ("/traces", "/icon.svg", "/api/v1/services")] == [
+            200,
+            200,
+            401,
+        ]

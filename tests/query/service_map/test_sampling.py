@@ -231,23 +231,18 @@ def test_trace_search_counts_stored_spans(service, tenant):
 
 
 @pytest.mark.slow
-def test_drawings_and_plain_page_mark_estimates(service, tenant):
+def test_drawings_mark_estimates(service, tenant):
     def draw(path, form):
         return service.response(f"/api/v1/{path}", {"format": form}, tenant=tenant).text
 
     now = current_time()
     service.feed([request({"web": [span(kind=SERVER, start=now - SECOND)]})], tenant=tenant)
     drawings = [draw(path, form) for path in ("service-map", "topology") for form in ("dot", "mermaid")]
-    page = service.response("/plain", tenant=tenant).text
     service.feed([request({"web": [with_tracestate(span(kind=SERVER, start=now - SECOND), QUARTER)]})], tenant=tenant)
     sampled_drawings = [draw(path, form) for path in ("service-map", "topology") for form in ("dot", "mermaid")]
-    sampled_page = service.response("/plain", tenant=tenant).text
 
     assert [text for text in drawings if '"1, p95' not in text or "≈" in text] == []
     assert [text for text in sampled_drawings if '"≈5, p95' not in text] == []
-    assert "estimated from" not in page
-    assert "estimated from 2 of 5 requests" in sampled_page
-    assert "estimated from 2 of 5 calls" in sampled_page
 
 
 def with_tracestate(original, trace_state):

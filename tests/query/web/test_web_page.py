@@ -45,10 +45,6 @@ def test_assets_are_compressed_for_clients_that_accept_it(build_directory):
     assert client.get("/assets/other.js").status_code == 404
 
 
-def test_page_that_is_not_built_has_no_routes(tmp_path):
-    assert web_page_routes(tmp_path) == []
-
-
 def test_manual_serves_only_the_files_of_its_directory(build_directory):
     (build_directory / "manual/docs").mkdir(parents=True)
     (build_directory / "manual/docs/README.html").write_text("index of the manual")

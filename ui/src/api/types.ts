@@ -46,7 +46,5 @@ export interface Status extends StatusAnswer {
     last_refusal: { at: string; transport: string; message: string } | null;
     log: { segments: number; bytes: number; trouble: string | null } | null;
     quarantined: number | null;
-    /** `problem` says why the module spanhouse-native cannot be used, and how to install it. */
-    native: { available: boolean; problem: string | null };
   };
 }

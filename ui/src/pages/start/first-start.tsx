@@ -9,7 +9,6 @@ import { Badge } from "../../components/badge";
 import { Card } from "../../components/card";
 import { Icon } from "../../components/icon";
 import { PlaceholderRows } from "../../components/placeholder";
-import { ReducedModeNotice } from "../../components/reduced-mode-notice";
 import { displayName } from "../../format";
 import { link } from "../../state/location";
 import { DEFAULT_TENANT, tenant } from "../../state/tenant";
@@ -36,7 +35,6 @@ export function FirstStart() {
         <h2>Set up Spanhouse</h2>
         <p class="quiet">Any OpenTelemetry SDK or Collector can send traces, metrics and logs here.</p>
       </div>
-      {status && <ReducedModeNotice ingest={status.ingest} />}
       <ol class="stack">
         <Step
           title="Send data"

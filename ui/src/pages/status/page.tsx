@@ -5,7 +5,6 @@ import type { Replica, Status } from "../../api/types";
 import { Card, Tile } from "../../components/card";
 import { Placeholder, PlaceholderRows } from "../../components/placeholder";
 import { QueryContent } from "../../components/query-content";
-import { ReducedModeNotice } from "../../components/reduced-mode-notice";
 import { formatBytes, formatCount, formatDuration, formatTime, plural } from "../../format";
 import { DamagedParts } from "./damaged-parts";
 import { age, DiskUsage } from "./disk-usage";
@@ -24,7 +23,6 @@ export function StatusPage() {
               {warning}
             </p>
           ))}
-          <ReducedModeNotice ingest={ingest} />
           {store.spans !== null && (
             <div class="tiles">
               <Tile label="Stored spans" value={formatCount(store.spans)} />
@@ -96,7 +94,6 @@ function Receiving({ ingest, receiving }: { ingest: NonNullable<Status["ingest"]
         )}
         {ingest.log?.trouble && <Fact name="Problem">{ingest.log.trouble}</Fact>}
         {ingest.quarantined !== null && <Fact name="Quarantined">{formatCount(ingest.quarantined)}</Fact>}
-        <Fact name="Native module">{ingest.native.available ? "in use" : "not in use"}</Fact>
       </dl>
       <p class="quiet">
         <small>The counts include what Spanhouse records about itself in the tenant _spanhouse.</small>
