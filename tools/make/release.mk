@@ -20,6 +20,8 @@ COMPILE := $(UV) pip compile --quiet --universal --no-annotate \
 WITH_HASHES := $(COMPILE) --generate-hashes --constraints constraints/dev.txt
 # chDB declares pandas, but works without it.
 FOR_SERVER := echo pandas | $(WITH_HASHES) --excludes - pyproject.toml
+# A build only copies the bundle. uv applies no overrides there, so our pin of wrapt would conflict with the bundle's.
+FOR_BUILD := $(WITH_HASHES) --no-emit-package wrapt --group build $(BUNDLE)
 
 .PHONY: lock
 lock: $(UV) ## Update the constraints files from pyproject.toml; UPGRADE=1 also upgrades the existing pins
@@ -29,7 +31,7 @@ lock: $(UV) ## Update the constraints files from pyproject.toml; UPGRADE=1 also 
 	$(FOR_SERVER) --no-emit-package chdb --no-emit-package chdb-core --output-file constraints-cluster.txt
 	$(WITH_HASHES) --python-version 3.11 --extra kafka --output-file constraints-agent.txt \
 		agent/pyproject.toml instrumentation/pyproject.toml
-	$(WITH_HASHES) --output-file constraints/build.txt --group build $(BUNDLE)
+	$(FOR_BUILD) --output-file constraints/build.txt
 
 # orjson has wheels only for newer versions of glibc. Elsewhere, the installation builds it.
 FIND_WHEELS := $(PIP_INSTALL) --quiet --dry-run --no-deps --target $(VENV)/empty --only-binary :all: --no-binary orjson
