@@ -1,7 +1,6 @@
-"""A server behind nginx with https, configured as in the guide, whose users sign in at oidc-provider-mock."""
+"""A server behind nginx with https, configured as in the guide, whose users sign in at a provider."""
 
 import ssl
-import sys
 import time
 from contextlib import ExitStack
 from types import SimpleNamespace
@@ -11,9 +10,10 @@ import httpx2
 import pytest
 import trustme
 
-from tests.access.guide import example, listening, manage, nginx_with, server_with
+from tests.access.guide import example, manage, nginx_with, server_with
+from tests.support.oidc_provider import CLIENT_SECRET, running_provider
 from tests.support.polling import MAX_SECONDS, eventually
-from tests.support.ports import free_ports
+from tests.support.ports import free_port
 from tests.support.spans import request, span
 
 pytestmark = pytest.mark.slow
@@ -28,27 +28,16 @@ def running_nginx(directory, authority, port, upstream):
     return nginx_with(directory, server, port)
 
 
-def register(issuer, url):
-    """Create the users and the client at the provider, and return the client."""
-    with httpx2.Client(base_url=issuer, timeout=MAX_SECONDS, trust_env=False) as provider:
-        for subject, claims in USERS.items():
-            provider.put(f"/users/{subject}", json=claims).raise_for_status()
-        return provider.post("/oauth2/clients", json={"redirect_uris": [f"{url}/sign-in/callback"]}).json()
-
-
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
-    directory, authority, (port, provider_port) = tmp_path_factory.mktemp("nginx"), trustme.CA(), free_ports(2)
-    url, issuer = f"https://localhost:{port}", f"http://127.0.0.1:{provider_port}"
-    mock = [sys.executable, "-m", "oidc_provider_mock", f"--port={provider_port}"]
+    directory, authority, port = tmp_path_factory.mktemp("nginx"), trustme.CA(), free_port()
+    url = f"https://localhost:{port}"
     with ExitStack() as stack:
-        stack.enter_context(listening([*mock, "--require-registration=true", "--require-nonce=true"], provider_port))
-        client = register(issuer, url)
-        (directory / "secret").write_text(client["client_secret"])
+        issuer = stack.enter_context(running_provider(USERS)).url
+        (directory / "secret").write_text(CLIENT_SECRET)
         replacements = {
             "https://traces.example.org": url,
             "https://id.example.org/realms/main": issuer,
-            "id: spanhouse": f"id: {client['client_id']}",
             "/run/secrets/oidc": directory / "secret",
         }
         configuration = example("oidc_issuer", replacements)

@@ -1,16 +1,10 @@
-"""The redirects of a sign-in at oidc-provider-mock, which lists a scope that the client may not request."""
-
-import threading
-from urllib.parse import urlencode
+"""The redirects of a sign-in at a provider that lists a scope that the client may not request."""
 
 import httpx2
-import oidc_provider_mock
 import pytest
-from werkzeug import Request, Response
-from werkzeug.serving import make_server
-from werkzeug.utils import redirect
 
 from tests.support.command import running_server
+from tests.support.oidc_provider import CLIENT_SECRET, running_provider
 from tests.support.polling import MAX_SECONDS
 from tests.support.ports import free_port
 
@@ -22,46 +16,16 @@ USERS = {
 }
 
 
-class Realm:
-    """Lists the scope `groups` and answers `invalid_scope` for `foreign_scope`, as Keycloak does."""
-
-    def __init__(self):
-        users = [oidc_provider_mock.User(sub=name, claims=claims) for name, claims in USERS.items()]
-        self._app = oidc_provider_mock.app(user_claims=users)
-        self.foreign_scope, self.requested_scopes = "groups", []
-
-    def __call__(self, environ, start_response):
-        return self._respond(Request(environ))(environ, start_response)
-
-    def _respond(self, request):
-        if request.path == "/oauth2/authorize" and request.method == "GET":
-            self.requested_scopes.append(request.args["scope"])
-            if self.foreign_scope in request.args["scope"].split():
-                error = urlencode({"error": "invalid_scope", "state": request.args["state"]})
-                return redirect(f"{request.args['redirect_uri']}?{error}")
-        response = Response.from_app(self._app, request.environ)
-        if request.path == "/.well-known/openid-configuration":
-            response.set_data(self._app.json.dumps(response.json | {"scopes_supported": ["openid", "groups"]}))
-        return response
-
-
 @pytest.fixture(scope="module")
 def realm():
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("AUTHLIB_INSECURE_TRANSPORT", "1")
-        realm = Realm()
-        server = make_server("127.0.0.1", 0, realm, threaded=True)
-        realm.url = f"http://127.0.0.1:{server.server_port}"
-        threading.Thread(target=server.serve_forever, args=(0.01,)).start()
-        yield realm
-        server.shutdown()
-        server.server_close()
+    with running_provider(USERS) as provider:
+        yield provider
 
 
 @pytest.fixture(scope="module")
 def server(realm, tmp_path_factory):
     directory, address = tmp_path_factory.mktemp("sign-in"), f"127.0.0.1:{free_port()}"
-    (directory / "secret").write_text("client secret")
+    (directory / "secret").write_text(CLIENT_SECRET)
     options = [
         *("--access=required", f"--http={address}", f"--public-url=http://{address}"),
         *(f"--oidc-issuer={realm.url}", "--oidc-client-id=spanhouse"),

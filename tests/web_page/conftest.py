@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import threading
 import time
 from collections.abc import Iterator
 
@@ -12,11 +11,11 @@ from opentelemetry.proto.trace.v1.trace_pb2 import Span
 from playwright.sync_api import Browser, sync_playwright
 
 from tests.support.command import RunningServer
+from tests.support.oidc_provider import running_provider
 from tests.support.polling import eventually
 from tests.support.programs import NOT_INSTALLED
 from tests.support.spans import CLIENT, MILLISECOND, SERVER, key_values, request, span
 from tests.web_page.browsing import CHROMIUM, QUIET, BrowserSession
-from tests.web_page.provider import Provider
 from tests.web_page.servers import quiet_server
 
 PROTOBUF = {"Content-Type": "application/x-protobuf"}
@@ -77,13 +76,13 @@ def browser() -> Iterator[Browser]:
 
 @pytest.fixture(scope="module")
 def provider():
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("AUTHLIB_INSECURE_TRANSPORT", "1")
-        provider = Provider()
-        threading.Thread(target=provider.server.serve_forever).start()
+    users = {
+        "sam": {"email": "sam@example.org", "groups": ["shop-team"]},
+        "nina": {"email": "nina@example.org", "groups": ["<b>guests</b>", "interns"]},
+        "otto": {"email": "otto@example.org", "_claim_names": {"groups": "src1"}},
+    }
+    with running_provider(users) as provider:
         yield provider
-        provider.server.shutdown()
-        provider.server.server_close()
 
 
 @pytest.fixture

@@ -176,11 +176,11 @@ def test_wall_screen_only_reads_outlasts_an_outage_and_ends_with_its_token(visit
 
 
 def test_provider_renews_a_session_once_and_not_after_signing_out(visitor, secured, provider):
-    provider.answer = b"action=deny"
+    provider.answer = {"action": "deny"}
     page = visitor.open()
     link(page, "Sign in with 127.0.0.1").click()
     expect(page.get_by_role("alert")).to_contain_text("The provider has refused")
-    provider.answer = b"sub=sam"
+    provider.answer = {"sub": "sam"}
     visitor.open("/errors")
     link(page, "Sign in with 127.0.0.1").click()
     account = page.get_by_role("button", name="Account")
@@ -190,15 +190,15 @@ def test_provider_renews_a_session_once_and_not_after_signing_out(visitor, secur
     expect(button(page, "Sign out")).to_be_visible()
     expect(button(page, "Change password")).to_have_count(0)
 
-    visits = provider.visits
+    visits = len(provider.requested_scopes)
     open_without_session(visitor, "/")
     expect(service(page, "shop-web")).to_be_visible()
     expect(account).to_be_visible()
     open_without_session(visitor, "/errors")
     expect(page.get_by_role("heading", name="Sign in")).to_be_visible()
-    assert provider.visits == visits + 1
+    assert len(provider.requested_scopes) == visits + 1
 
-    provider.answer = b"sub=nina"
+    provider.answer = {"sub": "nina"}
     link(page, "Sign in with 127.0.0.1").click()
     expect(page.get_by_role("heading", name="You have no role yet")).to_be_visible()
     expect(page.get_by_role("main")).to_contain_text("<b>guests</b>, interns")
@@ -207,11 +207,11 @@ def test_provider_renews_a_session_once_and_not_after_signing_out(visitor, secur
     other_tab = page.context.new_page()
     other_tab.goto(secured.url)
     expect(other_tab.get_by_role("heading", name="Sign in")).to_be_visible()
-    assert provider.visits == visits + 2
+    assert len(provider.requested_scopes) == visits + 2
 
 
 def test_user_with_too_many_groups_sees_the_cause_and_can_continue(visitor, secured, provider):
-    provider.answer = b"sub=otto"
+    provider.answer = {"sub": "otto"}
     page = visitor.open("/errors")
     link(page, "Sign in with 127.0.0.1").click()
     expect(page.get_by_role("alert")).to_contain_text("You are in too many groups")

@@ -112,7 +112,7 @@ def test_all_pages_stay_below_the_prefix(site, visitor):
 
 
 def test_user_signs_in_shares_downloads_and_signs_out(site, visitor, provider):
-    provider.answer, path = b"sub=sam", f"/traces/{site.trace_id}?tenant=default"
+    provider.answer, path = {"sub": "sam"}, f"/traces/{site.trace_id}?tenant=default"
     page = visitor.open(path)
     page.locator("a[href*='/sign-in/provider']").click()
     expect(page.get_by_role("treegrid")).to_contain_text("GET /cart")
