@@ -69,12 +69,22 @@ class Exchange:
             await anyio.sleep(min(self._deadline - time.monotonic(), self.seconds))
         scope.cancel()
 
-    def connect(self, host: str, port: int) -> socket.socket:
-        """Open a connection that is shut down when the exchange ends."""
+    @property
+    def seconds_per_address(self) -> float:
+        """The limit for connecting to one address of a host, which leaves time for the next one."""
+        return min(self.seconds / 2, _CONNECT_SECONDS)
+
+    def resolve(self, host: str) -> list[str]:
+        """Start the time limit, and return the allowed addresses of a host, or its name if all are allowed."""
         with self._lock:
             self._deadline = min(self._deadline, time.monotonic() + self.seconds)
-        connection = self._open_socket(host, port)
-        connection.settimeout(None)
+        try:
+            return self._targets.resolve(host) if self._targets else [host]
+        except ForbiddenTarget as error:
+            raise DeliveryError(str(error), needs_correction=True) from None
+
+    def adopt(self, connection: socket.socket) -> socket.socket:
+        """Shut a new connection down when the exchange ends. Raises TimeoutError if it has ended."""
         with self._lock:
             # Name resolution cannot be interrupted. After the deadline, another process may be the leader.
             if self.is_expired:
@@ -82,19 +92,16 @@ class Exchange:
                 raise TimeoutError
             # TLS detaches the original from its descriptor.
             self._sockets.append(connection.dup())
+        connection.settimeout(None)
         return connection
 
-    def _open_socket(self, host: str, port: int) -> socket.socket:
-        # The limit applies to each address of the host, and leaves time for the next one.
-        seconds = min(self.seconds / 2, _CONNECT_SECONDS)
-        try:
-            *others, last = self._targets.resolve(host) if self._targets else [host]
-        except ForbiddenTarget as error:
-            raise DeliveryError(str(error), needs_correction=True) from None
+    def connect(self, host: str, port: int) -> socket.socket:
+        """Open a connection that is shut down when the exchange ends."""
+        *others, last = self.resolve(host)
         for address in others:
             with suppress(OSError):
-                return socket.create_connection((address, port), seconds)
-        return socket.create_connection((last, port), seconds)
+                return self.adopt(socket.create_connection((address, port), self.seconds_per_address))
+        return self.adopt(socket.create_connection((last, port), self.seconds_per_address))
 
     def close(self) -> None:
         """Shut down all connections. This ends a thread that waits for a recipient, also for one that trickles."""

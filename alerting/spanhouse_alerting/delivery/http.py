@@ -9,11 +9,10 @@ from typing import Any, NamedTuple
 from urllib.parse import quote_plus, unquote, urlencode, urljoin
 
 from pydantic import SecretStr
-from urllib3 import BaseHTTPResponse, HTTPHeaderDict
-from urllib3.util import Url, parse_url
+lazy import httpx2
 
 from spanhouse_alerting.delivery.exchange import DeliveryError, Exchange, read_file, run_exchange
-from spanhouse_alerting.delivery.http_connection import basic_auth, open_response
+from spanhouse_alerting.delivery.http_connection import basic_auth, check_headers, open_response
 from spanhouse_alerting.files.connections import Connection, HttpConfig, OAuth2, check_url
 from spanhouse_alerting.notification import Attempt
 
@@ -41,14 +40,15 @@ class Response(NamedTuple):
 class HttpError(DeliveryError):
     """Raised for a status other than 2xx. json: the body, if it is a JSON object."""
 
-    def __init__(self, response: BaseHTTPResponse, detail: str) -> None:
+    def __init__(self, response: httpx2.Response, detail: str) -> None:
+        status = response.status_code
         super().__init__(
-            f"{response.status} {response.reason}{': ' if detail else ''}{detail}",
-            is_permanent=response.status < 500 and response.status not in _RETRYABLE,
-            needs_correction=response.status in _CORRECTABLE,
+            f"{_status_of(response)}{': ' if detail else ''}{detail}",
+            is_permanent=status < 500 and status not in _RETRYABLE,
+            needs_correction=status in _CORRECTABLE,
             retry_after=parse_retry_after(response.headers.get("Retry-After", "")),
         )
-        self.status, self.json = response.status, _parse_object(detail)
+        self.status, self.json = status, _parse_object(detail)
 
 
 async def request_url(url: str) -> Attempt:
@@ -75,29 +75,28 @@ def request(
     reads_body: waiting for a body that does not matter could turn a delivery into a timeout, and so repeat it.
     """
     target = _parse(exchange, url)
-    public_headers = HTTPHeaderDict({"User-Agent": "Spanhouse", **(headers or {})})
+    public_headers = check_headers(headers or {})
     if payload is None or isinstance(payload, bytes):
         content = payload
     else:
         content, public_headers["Content-Type"] = encode_json(payload), "application/json"
-    credentials = _configured_headers(exchange, target, config)
+    credentials = check_headers(_configured_headers(exchange, target, config))
     if "Authorization" in public_headers:
         credentials["Authorization"] = public_headers.pop("Authorization")
     for _ in range(_MAX_REDIRECTS + 1):
         all_headers = public_headers.copy()
         all_headers.update(credentials)
         with open_response(exchange, config, method, target, all_headers, content) as response:
-            if 200 <= response.status < 300:
-                body = _read(response) if reads_body else ""
-                return Response(f"{response.status} {response.reason}", _parse_object(body))
+            if response.is_success:
+                return Response(_status_of(response), _parse_object(_read(response) if reads_body else ""))
             # Only 303 says that the request was processed. After 301 or 302, a GET would lose the message.
-            if response.status == 303 and config.follow_redirects and method != "GET":
-                return Response(f"{response.status} {response.reason}", {})
-            if config.oauth2 and response.status in _CORRECTABLE:
+            if response.status_code == 303 and config.follow_redirects and method != "GET":
+                return Response(_status_of(response), {})
+            if config.oauth2 and response.status_code in _CORRECTABLE:
                 config.oauth2.token.expires_at = 0
             previous, target = target, _follow(exchange, response, target, config)
-        if target.host != previous.host:
-            credentials = {}
+        if target.raw_host != previous.raw_host:
+            credentials.clear()
     raise DeliveryError(f"more than {_MAX_REDIRECTS} redirects", needs_correction=True)
 
 
@@ -116,20 +115,25 @@ def parse_retry_after(text: str) -> int:
     return int(min(seconds, _MAX_RETRY_SECONDS) * 1000) if seconds > 0 else 0
 
 
-def _follow(exchange: Exchange, response: BaseHTTPResponse, source: Url, config: HttpConfig) -> Url:
+def _follow(exchange: Exchange, response: httpx2.Response, source: httpx2.URL, config: HttpConfig) -> httpx2.URL:
     """Return the target of a redirect. Raises DeliveryError for any other response."""
-    if not (location := response.get_redirect_location()):
+    if not response.has_redirect_location:
         raise HttpError(response, _read(response))
     if not config.follow_redirects:
         raise HttpError(response, "redirects are not followed")
-    target = _parse(exchange, urljoin(source.url, location))
+    target = _parse(exchange, urljoin(str(source), response.headers["Location"]))
     if (source.scheme, target.scheme) == ("https", "http"):
         raise DeliveryError("a redirect from HTTPS to HTTP is not followed", needs_correction=True)
     return target
 
 
-def _read(response: BaseHTTPResponse) -> str:
-    return response.read(_MAX_BODY_BYTES).decode(errors="replace")
+def _status_of(response: httpx2.Response) -> str:
+    return f"{response.status_code} {response.reason_phrase}"
+
+
+def _read(response: httpx2.Response) -> str:
+    """Return the beginning of the decompressed body."""
+    return next(response.iter_bytes(_MAX_BODY_BYTES), b"").decode(errors="replace")
 
 
 def _parse_object(text: str) -> Mapping[str, Any]:
@@ -139,19 +143,20 @@ def _parse_object(text: str) -> Mapping[str, Any]:
     return {}
 
 
-def _parse(exchange: Exchange, url: str) -> Url:
+def _parse(exchange: Exchange, url: str) -> httpx2.URL:
     try:
-        parts = parse_url(check_url(url))
-    except ValueError as error:
+        parts = httpx2.URL(check_url(url))
+    except (httpx2.InvalidURL, ValueError) as error:
         raise DeliveryError("the URL is not a valid http:// or https:// URL", needs_correction=True) from error
-    tokens = [segment for segment in (parts.path or "").split("/") if len(segment) >= _MIN_TOKEN_LENGTH]
+    path, _, query = parts.raw_path.decode().partition("?")
+    tokens = [segment for segment in path.split("/") if len(segment) >= _MIN_TOKEN_LENGTH]
     # A flag is no secret, and masking it would mangle JSON.
-    values = [pair.partition("=")[2] for pair in (parts.query or "").split("&") if not pair.endswith("=true")]
-    exchange.conceal(parts.request_uri, parts.path or "", *tokens, *values)
+    values = [pair.partition("=")[2] for pair in query.split("&") if not pair.endswith("=true")]
+    exchange.conceal(parts.raw_path.decode(), path, *tokens, *values)
     return parts
 
 
-def _configured_headers(exchange: Exchange, target: Url, config: HttpConfig) -> dict[str, str]:
+def _configured_headers(exchange: Exchange, target: httpx2.URL, config: HttpConfig) -> dict[str, str]:
     headers = {
         name: ", ".join(
             [*header.values, *map(exchange.reveal, header.secrets), *(exchange.reveal(None, f) for f in header.files)]
@@ -169,8 +174,8 @@ def _configured_headers(exchange: Exchange, target: Url, config: HttpConfig) -> 
         headers["Authorization"] = f"Bearer {_access_token(exchange, config.oauth2)}"
     elif token := exchange.reveal(config.bearer_token, config.bearer_token_file):
         headers["Authorization"] = f"Bearer {token}"
-    elif target.auth:
-        headers["Authorization"] = basic_auth(exchange, unquote(target.auth))
+    elif target.userinfo:
+        headers["Authorization"] = basic_auth(exchange, unquote(target.userinfo))
     return headers
 
 

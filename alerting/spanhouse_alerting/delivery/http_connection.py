@@ -1,65 +1,55 @@
 """A single HTTP request on a connection of an exchange, directly or through a proxy."""
 
 import base64
-import logging
 import socket
 from collections.abc import Iterator, Mapping
-from contextlib import closing, contextmanager, suppress
+from contextlib import closing, contextmanager
+from functools import partial
+from typing import Any
 from urllib.parse import unquote
 
-from urllib3 import BaseHTTPResponse
-from urllib3.connection import HTTPConnection, HTTPSConnection, ProxyConfig
-from urllib3.util import Url
+from spanhouse_client.proxies import matches_no_proxy
+from spanhouse_runtime.http_client import InvalidProxy, create_client, describe_failure, proxy_from_environment
+lazy import httpx2
 
 from spanhouse_alerting.delivery.exchange import DeliveryError, Exchange, create_tls_context
-from spanhouse_alerting.delivery.proxies import address_of, find_proxy, open_socks_tunnel
 from spanhouse_alerting.files.connections import Connection
 
-# This warning quotes the URL, which is the secret of a webhook.
-logging.getLogger("urllib3.connection").addFilter(lambda record: "parse headers (url=" not in str(record.msg))
-
-
-class _Connection(HTTPConnection):
-    exchange: Exchange
-    socks_proxy: Url | None
-
-    def _new_conn(self) -> socket.socket:
-        if self.socks_proxy is None:
-            return self.exchange.connect(self.host, self.port)
-        self.sock = connection = self.exchange.connect(*address_of(self.socks_proxy))
-        open_socks_tunnel(self.exchange, connection, self.socks_proxy, self.host, self.port)
-        return connection
-
-
-class _TlsConnection(_Connection, HTTPSConnection):
-    pass
+_REFUSED_PROXY_LOGIN = ("407", "Invalid username/password")  # by HTTP and by SOCKS
 
 
 @contextmanager
 def open_response(
-    exchange: Exchange, config: Connection, method: str, target: Url, headers: Mapping[str, str], content: bytes | None
-) -> Iterator[BaseHTTPResponse]:
-    """Send a request, and yield the response before its body is read."""
-    proxy, socks_proxy = find_proxy(exchange, target, config), None
-    if proxy and str(proxy.scheme).startswith("socks"):
-        proxy, socks_proxy = None, proxy
-    proxy_headers = {"Proxy-Authorization": basic_auth(exchange, unquote(proxy.auth))} if proxy and proxy.auth else {}
-    path = target.request_uri
-    with closing(_create_connection(target, proxy, config)) as connection:
-        connection.exchange, connection.socks_proxy = exchange, socks_proxy
-        if proxy and target.scheme == "https":
-            for name, values in config.proxy_connect_header.items():
-                proxy_headers[name] = ", ".join(map(exchange.reveal, values))
-            connection.set_tunnel(*address_of(target), _check(proxy_headers), str(proxy.scheme))
-        elif proxy:
-            path, headers = f"http://{target.netloc}{path}", {**headers, **proxy_headers}
-        headers = _check(headers)
-        connection.connect()
-        # A server can redirect or refuse a large request, and close the connection before it has read the body.
-        with suppress(BrokenPipeError, ConnectionResetError):
-            connection.request(method, path, content, headers, preload_content=False)
-        with connection.getresponse() as response:
-            yield response
+    exchange: Exchange, config: Connection, method: str, url: httpx2.URL, headers: Mapping[str, str], body: bytes | None
+) -> Iterator[httpx2.Response]:
+    """Send a request, and yield the response before its body is read. Raises DeliveryError."""
+    tunnel_headers = config.proxy_connect_header if url.scheme == "https" else {}
+    proxy_headers = {name: ", ".join(map(exchange.reveal, values)) for name, values in tunnel_headers.items()}
+    try:
+        with create_client(
+            str(url),
+            tls=partial(create_tls_context, config.tls_config),
+            proxy=find_proxy(exchange, str(url), config),
+            proxy_headers=check_headers(proxy_headers),
+        ) as client:
+            request = client.build_request(method, url.copy_with(userinfo=b""), content=body, headers=headers)
+            with closing(_send(exchange, client, request, config.tls_config.server_name)) as response:
+                yield response
+    except InvalidProxy as error:
+        raise DeliveryError(str(error), needs_correction=True) from None
+    except httpx2.HTTPError as error:
+        if exchange.is_expired:
+            raise TimeoutError from None
+        is_refused = isinstance(error, httpx2.ProxyError) and str(error).startswith(_REFUSED_PROXY_LOGIN)
+        raise DeliveryError(f"{type(error).__name__}: {describe_failure(error)}", needs_correction=is_refused) from None
+
+
+def find_proxy(exchange: Exchange, url: str, config: Connection) -> str:
+    """Return the URL of the proxy for a request, or an empty text."""
+    proxy = proxy_from_environment(url) if config.proxy_from_environment else exchange.reveal(config.proxy_url)
+    if credentials := proxy.split("://", 1)[-1].rpartition("@")[0]:
+        basic_auth(exchange, unquote(credentials))  # masks them
+    return "" if matches_no_proxy(url, config.no_proxy) else proxy
 
 
 def basic_auth(exchange: Exchange, credentials: str) -> str:
@@ -70,22 +60,43 @@ def basic_auth(exchange: Exchange, credentials: str) -> str:
     return f"Basic {encoded}"
 
 
-def _create_connection(target: Url, proxy: Url | None, config: Connection) -> _Connection:
-    first_hop = proxy or target
-    if "https" not in (target.scheme, first_hop.scheme):
-        return _Connection(*address_of(first_hop))
-    context = create_tls_context(config.tls_config)
-    return _TlsConnection(
-        *address_of(first_hop),
-        ssl_context=context,
-        server_hostname=config.tls_config.server_name or None,
-        proxy_config=ProxyConfig(context, False, None, None),
-    )
-
-
-def _check(headers: Mapping[str, str]) -> Mapping[str, str]:
+def check_headers(headers: Mapping[str, str]) -> httpx2.Headers:
+    """Return headers without spaces around their values. Raises DeliveryError, which quotes no value."""
+    checked = httpx2.Headers()
     for name, value in headers.items():
-        # The error of http.client would quote the value, in a form that is not masked.
         if not (value.isascii() and value.isprintable()):
             raise DeliveryError(f"the header {name} contains a line break or is not ASCII", needs_correction=True)
-    return headers
+        checked[name] = value.strip()
+    return checked
+
+
+def _send(exchange: Exchange, client: httpx2.Client, request: httpx2.Request, server_name: str) -> httpx2.Response:
+    """Send a request to the first address of its host that accepts a connection.
+
+    The URL gets the address that the exchange has checked, so the name is not resolved again. The header `Host` and TLS
+    keep the name.
+    """
+    host = request.url.raw_host.decode()
+    connection: socket.socket | None = None
+
+    def adopt_connection(event: str, details: Mapping[str, Any]) -> None:
+        nonlocal connection
+        if event.endswith(".connect_tcp.complete"):
+            connection = exchange.adopt(details["return_value"].get_extra_info("socket"))
+        elif connection and event == "socks.setup_socks5_connection.failed":
+            connection.close()  # the library leaves it open
+
+    def send_to(address: str, connect_seconds: float) -> httpx2.Response:
+        timeout = httpx2.Timeout(None, connect=connect_seconds).as_dict()
+        request.url = request.url.copy_with(host=address)
+        request.extensions = {"sni_hostname": server_name or host, "timeout": timeout, "trace": adopt_connection}
+        return client.send(request, stream=True)
+
+    *others, last = exchange.resolve(host)
+    for address in others:
+        try:
+            return send_to(address, exchange.seconds_per_address)
+        except httpx2.TransportError:
+            if connection:
+                raise
+    return send_to(last, exchange.seconds)

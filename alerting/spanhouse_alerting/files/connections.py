@@ -21,7 +21,6 @@ from pydantic import (
 )
 from spanhouse_runtime.config_file import Location, Problem, Section, reject
 
-PORTS = {"http": 80, "https": 443, "socks5": 1080, "socks5h": 1080}
 type TlsVersion = Literal["TLS10", "TLS11", "TLS12", "TLS13"]
 
 
@@ -40,7 +39,7 @@ def check_url(url: str, schemes: Sequence[str] = ("http", "https")) -> str:
 
 
 def check_proxy_url(url: str) -> str:
-    return check_url(url if "://" in url else f"http://{url}", tuple(PORTS))
+    return check_url(url if "://" in url else f"http://{url}", ("http", "https", "socks5", "socks5h"))
 
 
 def _check_address(address: str) -> str:

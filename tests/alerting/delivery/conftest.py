@@ -17,13 +17,13 @@ def without_time_limit(monkeypatch):
 @pytest.fixture(autouse=True)
 def only_loopback(monkeypatch):
     """Keep a mistake in a test from reaching the default address of a real service."""
-    connect = socket.create_connection
+    resolve = socket.getaddrinfo
 
-    def connect_to_loopback(address, *arguments, **options):
-        assert address[0] == "127.0.0.1"
-        return connect(address, *arguments, **options)
+    def resolve_loopback(host, *arguments, **options):
+        assert host == "127.0.0.1"
+        return resolve(host, *arguments, **options)
 
-    monkeypatch.setattr(socket, "create_connection", connect_to_loopback)
+    monkeypatch.setattr(socket, "getaddrinfo", resolve_loopback)
 
 
 @pytest.fixture

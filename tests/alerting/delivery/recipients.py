@@ -79,11 +79,12 @@ class Handler(BaseHTTPRequestHandler):
         request = Request(self.command, self.path, self.headers, body)
         self.server.requests.append(request)
         status, text, *headers = self.server.respond(request)
+        content = text if isinstance(text, bytes) else text.encode()
         self.send_response(status)
-        for name, value in [("Content-Length", len(text.encode())), *headers]:
+        for name, value in [("Content-Length", len(content)), *headers]:
             self.send_header(name, value)
         self.end_headers()
-        self.wfile.write(text.encode())
+        self.wfile.write(content)
 
     do_GET = do_PUT = do_POST
 

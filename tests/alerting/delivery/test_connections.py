@@ -1,16 +1,18 @@
 """Redirects, proxies, OAuth 2.0 and TLS."""
 
+import logging
 import socket
 import ssl
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import closing, suppress
 from urllib.parse import parse_qsl
 
 import pytest
-from spanhouse_alerting.delivery.exchange import Exchange
-from spanhouse_alerting.delivery.proxies import find_proxy
-from spanhouse_alerting.files.connections import Connection
-from urllib3.util import parse_url
+from spanhouse_alerting.delivery.exchange import DeliveryError, Exchange
+from spanhouse_alerting.delivery.http import request
+from spanhouse_alerting.delivery.http_connection import find_proxy
+from spanhouse_alerting.delivery.targets import Targets
+from spanhouse_alerting.files.connections import Connection, HttpConfig
 
 from tests.alerting.delivery.recipients import attempt_delivery, destinations, http_recipient, notification, relay, send
 
@@ -68,7 +70,7 @@ def test_redirect_in_a_circle_or_away_from_https_is_reported(server, server_tls,
 )
 def test_no_proxy_has_networks_domains_and_ports(no_proxy, host, is_direct):
     config = Connection(proxy_url="127.0.0.1:1", no_proxy=no_proxy)
-    assert (find_proxy(Exchange(), parse_url(f"http://{host}/"), config) is None) == is_direct
+    assert (find_proxy(Exchange(), f"http://{host}/", config) == "") == is_direct
 
 
 def test_https_proxy_gets_its_headers(server_tls, trusted):
@@ -79,7 +81,9 @@ def test_https_proxy_gets_its_headers(server_tls, trusted):
     assert [request.headers["X-Pass"] for request in proxy.requests + target.requests] == ["open", None, None]
 
 
-def test_socks_proxy_gets_the_login_and_resolves_the_name(server_tls, trusted):
+def test_socks_proxy_gets_the_login_and_resolves_the_name(server_tls, trusted, caplog):
+    caplog.set_level(logging.DEBUG)
+
     def serve():
         received = []
         with listener.accept()[0] as client, socket.create_connection(target.server_address) as upstream:
@@ -99,10 +103,55 @@ def test_socks_proxy_gets_the_login_and_resolves_the_name(server_tls, trusted):
         proxy_url = f"socks5://me:p%40ss@127.0.0.1:{listener.getsockname()[1]}"
         assert webhook("https://recipient.test/", proxy_url=proxy_url, tls_config=trusted).is_delivered
     assert handshake.result() == [
-        b"\x05\x02\x00\x02",
+        b"\x05\x01\x02",
         b"\x01\x02me\x04p@ss",
         b"\x05\x01\x00\x03\x0erecipient.test\x01\xbb",
     ]
+    assert "p@ss" not in caplog.text
+
+
+@pytest.mark.parametrize(
+    ("scheme", "replies"),
+    [("socks5", [b"\x05\x02", b"\x01\x01"]), ("http", [b"HTTP/1.1 407 No hunter2\r\nContent-Length: 0\r\n\r\n"])],
+)
+def test_refused_login_at_a_proxy_needs_a_correction(scheme, replies):
+    def serve():
+        with listener.accept()[0] as client:
+            for reply in replies:
+                client.recv(1000)
+                client.sendall(reply)
+
+    with socket.create_server(("127.0.0.1", 0)) as listener, ThreadPoolExecutor() as pool:
+        pool.submit(serve)
+        proxy_url = f"{scheme}://me:hunter2@127.0.0.1:{listener.getsockname()[1]}"
+        attempt = webhook("https://recipient.test/", proxy_url=proxy_url, tls_config={"insecure_skip_verify": True})
+    assert (attempt.needs_correction, attempt.is_permanent) == (True, False)
+    assert "hunter2" not in attempt.response
+
+
+def test_checked_address_is_called_with_the_name_of_its_host(server_tls, trusted, monkeypatch):
+    resolve, lookups = socket.getaddrinfo, []
+
+    def resolve_to_three_addresses(host, port, **options):
+        """Give each name an unreachable address, that of the server, and another unreachable one."""
+        lookups.append(host)
+        if host.endswith(".test"):
+            return [(socket.AF_INET, socket.SOCK_STREAM, 0, "", (f"127.0.0.{last}", port)) for last in (2, 1, 3)]
+        if host != "127.0.0.1":
+            raise OSError("unreachable")
+        return resolve(host, port, **options)
+
+    def post(host):
+        with closing(Exchange(targets=Targets(["*.test"]))) as exchange:
+            return request(exchange, f"https://{host}:{server.server_port}", HttpConfig(tls_config=trusted), b"")
+
+    with http_recipient(server_tls) as server:
+        monkeypatch.setattr(socket, "getaddrinfo", resolve_to_three_addresses)
+        assert post("recipient.test").status == "200 OK"
+        assert lookups == ["recipient.test", "127.0.0.2", "127.0.0.1"]
+        with pytest.raises(DeliveryError, match=r"not valid for 'other\.test'"):
+            post("other.test")
+    assert [received.headers["Host"] for received in server.requests] == [f"recipient.test:{server.server_port}"]
 
 
 @pytest.mark.parametrize("reads_header", [True, False])

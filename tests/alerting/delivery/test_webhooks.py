@@ -1,7 +1,9 @@
 import base64
+import gzip
 import logging
 import ssl
 import time
+import tracemalloc
 from contextlib import suppress
 
 import anyio
@@ -79,6 +81,26 @@ def test_status_decides_whether_a_failure_is_permanent(server, status, is_perman
     assert len(attempt.response) == 300
 
 
+@pytest.mark.slow
+def test_only_the_beginning_of_a_compressed_response_is_unpacked(server):
+    assert webhook(server.url).is_delivered  # imports the library
+    body = gzip.compress(b"x" * (1 << 20)) * 200
+    server.respond = lambda request: (400, body, ("Content-Encoding", "gzip"))
+    tracemalloc.start()
+    try:
+        attempt = webhook(server.url)
+        peak_bytes = tracemalloc.get_traced_memory()[1]
+    finally:
+        tracemalloc.stop()
+    assert attempt.response.startswith("400 Bad Request: xxx")
+    assert peak_bytes < 50 << 20
+
+
+def test_configured_credentials_replace_those_of_the_url(server):
+    assert webhook(server.url.replace("//", "//me:secret@"), bearer_token="abc").is_delivered
+    assert server.requests[0].headers["Authorization"] == "Bearer abc"
+
+
 def test_redirect_is_not_followed_if_that_is_disabled(server):
     server.respond = lambda request: (307, "", ("Location", server.url + "/other"))
     attempt = webhook(server.url, follow_redirects=False)
@@ -125,12 +147,14 @@ def test_exchange_allows_no_connection_after_its_end(server):
         ({"basic_auth": {"username": "me", "password": "pä:ss"}}, "Authorization", "Basic bWU6cMOkOnNz"),
         ({"authorization": {"type": "Token", "credentials": "abc"}}, "Authorization", "Token abc"),
         ({"bearer_token": "abc"}, "Authorization", "Bearer abc"),
+        ({"bearer_token": "abc "}, "Authorization", "Bearer abc"),
+        ({"bearer_token": "abc", "http_headers": {"authorization": {"values": ["a"]}}}, "Authorization", "Bearer abc"),
         ({"http_headers": {"X-Key": {"values": ["a"], "secrets": ["b"]}}}, "X-Key", "a, b"),
     ],
 )
 def test_http_config_sets_headers(server, http_config, header, value):
     assert webhook(server.url, **http_config).is_delivered
-    assert server.requests[0].headers[header] == value
+    assert server.requests[0].headers.get_all(header) == [value]
 
 
 def test_secret_files_are_read_for_each_attempt(server, tmp_path):
@@ -146,12 +170,18 @@ def test_secret_files_are_read_for_each_attempt(server, tmp_path):
 
 def test_secrets_appear_neither_in_attempts_nor_in_the_log(server, caplog):
     caplog.set_level(logging.DEBUG)
-    server.respond = lambda request: (404, f"{request.path} {request.headers['Authorization']}", ("not a name", ""))
+    server.respond = lambda request: (
+        404,
+        f"{request.path} {request.headers['Authorization']}",
+        ("Location", request.path),
+    )
     url = server.url + "/hooks/hunter2?key=hunter3"
     assert webhook(url, bearer_token="hunter4").response == "404 Not Found: <secret> Bearer <secret>"
     assert webhook(url.replace("//", "//me:hunter5@")).response == "404 Not Found: <secret> Basic <secret>"
     assert "line break" in webhook(url, bearer_token="hunter6\nX-Injected: 1").response
     assert len(server.requests) == 2
+    server.respond = lambda request: (200, "", (f"not a name {request.path}", ""))
+    assert webhook(url).response == "RemoteProtocolError: the response is incomplete or not HTTP"
     assert "404" in caplog.text
     assert "hunter" not in caplog.text
 
