@@ -1,11 +1,8 @@
 """The HTTP connection to another member. It stays open, because a candidate has only a second to collect votes."""
 
-import asyncio
-import ssl
-from collections.abc import Callable
-from urllib.parse import urlsplit
-
-import httptools
+import anyio
+from spanhouse_runtime.http_client import ResponseTooLarge, TlsFactory, create_async_client, describe_failure, fetch
+lazy import httpx2
 
 PATH = "/group/vote"
 CONFIGURATION_PATH = "/group/configuration"
@@ -17,66 +14,40 @@ class MemberError(Exception):
     """Raised if a member does not answer a request, or rejects it."""
 
 
-class _Response:
-    def __init__(self) -> None:
-        self.parser = httptools.HttpResponseParser(self)
-        self.body = bytearray()
-        self.is_complete = self.keeps_alive = False
-
-    def on_body(self, data: bytes) -> None:
-        self.body += data
-
-    def on_message_complete(self) -> None:
-        self.is_complete, self.keeps_alive = True, self.parser.should_keep_alive()
-
-
 class Connection:
     """Sends one request at a time. tls: function that returns the current configuration for `https`."""
 
-    def __init__(self, url: str, key: str, tls: Callable[[], ssl.SSLContext], path: str = PATH) -> None:
-        self._url = parts = urlsplit(url)
+    def __init__(self, url: str, key: str, tls: TlsFactory, path: str = PATH) -> None:
+        self._url = url + path
         self._tls = tls
-        self._head = (
-            f"POST {parts.path}{path} HTTP/1.1\r\nHost: {parts.netloc}\r\nAuthorization: Bearer {key}\r\n"
-            "Content-Type: application/json\r\n"
-        )
-        self._streams: tuple[asyncio.StreamReader, asyncio.StreamWriter] | None = None
+        self._headers = {"Authorization": f"Bearer {key}", "Content-Type": "application/json"}
+        self._client: httpx2.AsyncClient | None = None
 
     async def post(self, body: bytes, seconds: float | None = None) -> bytes:
         """Return the body of the response. Raises MemberError."""
-        response, seconds = _Response(), seconds or _TIMEOUT_SECONDS
+        seconds = seconds or _TIMEOUT_SECONDS
         try:
-            async with asyncio.timeout(seconds):
-                await self._exchange(body, response)
-        except TimeoutError as error:
-            raise MemberError(f"no response within {seconds:g} s") from error
-        except ConnectionRefusedError as error:
-            raise MemberError("it refuses the connection") from error
-        except (OSError, httptools.HttpParserError) as error:
-            raise MemberError(f"{type(error).__name__}: {error}") from error
-        finally:
-            if not response.keeps_alive:
-                self.close()
-        if (status := response.parser.get_status_code()) != 200:
-            raise MemberError(f"status {status}: {' '.join(response.body[:400].decode(errors='replace').split())}")
-        return bytes(response.body)
+            client = self._client = self._client or create_async_client(self._url, tls=self._tls)
+            with anyio.fail_after(seconds):
+                status, reply = await fetch(
+                    client, "POST", self._url, MAX_BODY_BYTES, content=body, headers=self._headers
+                )
+        except TimeoutError:
+            problem = f"no response within {seconds:g} s"
+        except ResponseTooLarge:
+            problem = "its response is too large"
+        except httpx2.ReadError, httpx2.RemoteProtocolError:
+            problem = "it closed the connection; it may require TLS or a client certificate"
+        except (httpx2.HTTPError, OSError) as error:
+            problem = describe_failure(error)
+        else:
+            if status == 200:
+                return reply
+            problem = f"status {status}: {' '.join(reply[:400].decode(errors='replace').split())}"
+        await self.close()  # the next request uses the current certificates
+        raise MemberError(problem)
 
-    def close(self) -> None:
-        if self._streams:
-            self._streams[1].transport.abort()
-        self._streams = None
-
-    async def _exchange(self, body: bytes, response: _Response) -> None:
-        if self._streams is None or self._streams[0].at_eof():
-            self.close()
-            tls = self._tls() if self._url.scheme == "https" else None
-            port = self._url.port or (443 if tls else 80)
-            self._streams = await asyncio.open_connection(self._url.hostname, port, ssl=tls)
-        reader, writer = self._streams
-        writer.write(f"{self._head}Content-Length: {len(body)}\r\n\r\n".encode() + body)
-        while not response.is_complete:
-            if not (data := await reader.read(1 << 16)):
-                raise MemberError("it closed the connection; it may require TLS or a client certificate")
-            response.parser.feed_data(data)
-            if len(response.body) > MAX_BODY_BYTES:
-                raise MemberError("its response is too large")
+    async def close(self) -> None:
+        client, self._client = self._client, None
+        if client:
+            await client.aclose()

@@ -173,7 +173,7 @@ class Group:
             await asyncio.gather(*(self._exchange(name, request) for name in self._links), return_exceptions=True)
         finally:
             for link in self._links.values():
-                link.connection.close()
+                await link.connection.close()
 
     def authenticate(self, request: requests.Request) -> Response | None:
         """Return the rejection of a request that lacks the key."""

@@ -148,7 +148,7 @@ class SharedConfiguration:
             reason = error if isinstance(error, MemberError) else "its response is not that of a member"
             raise OperationalError(f"cannot copy the configuration of {member}: {reason}") from None
         finally:
-            connection.close()
+            await connection.close()
         return version, dict(records)
 
     async def _load(self) -> None:

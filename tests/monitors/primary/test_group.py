@@ -1,6 +1,7 @@
 """Members that talk over HTTP. Their clock stands still unless a test moves it."""
 
 import asyncio
+import gzip
 import socket
 from contextlib import AsyncExitStack
 
@@ -9,7 +10,7 @@ import trustme
 from prometheus_client import CollectorRegistry
 from spanhouse_alerting.standby.member import Entry
 from spanhouse_monitors.primary import connection, group
-from spanhouse_monitors.primary.connection import PATH, Connection, MemberError
+from spanhouse_monitors.primary.connection import MAX_BODY_BYTES, PATH, Connection, MemberError
 from spanhouse_monitors.primary.epoch_file import EpochFile
 from spanhouse_monitors.primary.group import Group
 from spanhouse_monitors.primary.http_api import HandoverBody, HandoverParameters, PrimaryApi
@@ -19,7 +20,9 @@ from spanhouse_server.http.server import HttpServers
 from spanhouse_server.tls import Tls
 from starlette.routing import Route, Router
 
+from tests.alerting.delivery.recipients import http_recipient, trickling_server
 from tests.support.polling import MAX_SECONDS
+from tests.support.ports import free_port
 
 pytestmark = pytest.mark.anyio
 
@@ -57,7 +60,7 @@ class Network:
         self.tasks[member].cancel()
         await asyncio.wait([self.tasks[member]])
         for link in member._links.values():
-            link.connection.close()
+            await link.connection.close()
 
     async def elect(self, **options):
         """Start a, b and the witness c, and wait until all know that a is the primary."""
@@ -201,7 +204,23 @@ async def test_invalid_request_is_rejected(network, body):
     client = Connection(network.url("a"), KEY, None)
     with pytest.raises(MemberError, match="status 400"):
         await client.post(body)
-    client.close()
+    await client.close()
+
+
+@pytest.mark.slow
+async def test_failure_of_a_request_is_named():
+    async def failure(url, seconds=MAX_SECONDS):
+        with pytest.raises(MemberError) as caught:
+            await Connection(url, KEY, None).post(b"{}", seconds)
+        return str(caught.value)
+
+    with http_recipient() as server:
+        body = gzip.compress(bytes(1 << 20)) * ((MAX_BODY_BYTES >> 20) + 1)
+        server.respond = lambda request: (200, body, ("Content-Encoding", "gzip"))
+        assert await failure(server.url) == "its response is too large"
+    assert await failure(f"http://127.0.0.1:{free_port()}") == "Connection refused"
+    with trickling_server(b"HTTP/1.1 200 OK\r\nEndless: ") as port:
+        assert await failure(f"http://127.0.0.1:{port}", 0.3) == "no response within 0.3 s"
 
 
 async def test_instance_without_members_is_single():

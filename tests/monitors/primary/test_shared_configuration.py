@@ -121,7 +121,7 @@ async def test_secret_is_refused_without_tls(network):
     client = Connection(network.url("a"), "another key", None, CONFIGURATION_PATH)
     with pytest.raises(MemberError, match="status 401"):
         await client.post(b"")
-    client.close()
+    await client.close()
 
 
 @pytest.mark.slow
