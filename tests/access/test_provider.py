@@ -1,5 +1,7 @@
 """OpenID Connect with a provider whose answers the tests change."""
 
+import gzip
+import hashlib
 import json
 import threading
 from base64 import b64decode, urlsafe_b64encode
@@ -17,6 +19,7 @@ from spanhouse_access.oidc.claims import find_groups, read_id_token
 from spanhouse_access.oidc.provider import Account, Provider
 
 from tests.access.installation import MINUTE
+from tests.alerting.delivery.recipients import http_recipient, trickling_server
 from tests.support.ports import free_port
 
 pytestmark = pytest.mark.anyio
@@ -25,8 +28,12 @@ ATTEMPT, SECRET = Attempt.create("/"), "a+b/c: é%"
 DISCOVERY = "/.well-known/openid-configuration"
 
 
-def id_token(claims):
-    return f"e30.{urlsafe_b64encode(json.dumps(claims).encode()).decode().rstrip('=')}.c2ln"
+def encode(data):
+    return urlsafe_b64encode(data).decode().rstrip("=")
+
+
+def id_token(claims, **header):
+    return ".".join(encode(json.dumps(part).encode()) for part in ({"alg": "RS256", **header}, claims)) + ".c2ln"
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -56,7 +63,7 @@ class ScriptedProvider(ThreadingHTTPServer):
         endpoints = {f"{name}_endpoint": f"{self.url}/{name}" for name in ("authorization", "token", "userinfo")}
         self.metadata = {"issuer": self.url, **endpoints}
         self.claims = {"iss": self.url, "aud": "spanhouse", "exp": now + 60, "nonce": ATTEMPT.nonce, "sub": "17"}
-        self.claims |= {"preferred_username": "alice", "groups": ["ops"]}
+        self.claims |= {"iat": now, "preferred_username": "alice", "groups": ["ops"]}
         self.user_info = {"sub": "17", "email": "alice@example.org", "groups": ["shop"]}
         self.client = ("basic", "spanhouse", SECRET)
 
@@ -72,6 +79,8 @@ class ScriptedProvider(ThreadingHTTPServer):
             client = ("basic", *map(unquote_plus, b64decode(authorization.split()[1]).decode().split(":")))
         if client != self.client:
             return 401, {"error": "invalid_client"}
+        if form.get("code_verifier") != ATTEMPT.code_verifier:
+            return 400, {"error": "invalid_grant"}
         claims = {name: value for name, value in self.claims.items() if value is not None}
         return 200, {"access_token": "access", "id_token": id_token(claims)}
 
@@ -106,9 +115,11 @@ async def test_authorization_url_keeps_parameters_and_adds_an_offered_scope(serv
 
     parameters = dict(parse_qsl(urlsplit(url).query))
     assert (parameters["p"], parameters["scope"]) == ("b2c", "openid profile email groups")
+    challenge = encode(hashlib.sha256(ATTEMPT.code_verifier.encode()).digest())
+    assert (parameters["code_challenge"], parameters["code_challenge_method"]) == (challenge, "S256")
     assert ATTEMPT.secret not in url
     assert ATTEMPT.code_verifier not in url
-    assert "scope=openid%20profile%20email&" in await create(groups_claim="roles").authorization_url(ATTEMPT)
+    assert "scope=openid+profile+email&" in await create(groups_claim="roles").authorization_url(ATTEMPT)
 
 
 @pytest.mark.parametrize(
@@ -121,9 +132,12 @@ async def test_authorization_url_keeps_parameters_and_adds_an_offered_scope(serv
         ({"azp": "other"}, "azp"),
         ({"exp": 1_000_000_000}, "exp"),
         ({"exp": None}, "exp"),
+        ({"nbf": 9_000_000_000}, "nbf"),
+        ({"iat": 9_000_000_000}, "iat"),
         ({"nonce": Attempt.create("/").nonce}, "nonce"),
         ({"nonce": None}, "nonce"),
         ({"sub": ""}, "sub"),
+        ({"sub": 17}, "sub"),
     ],
 )
 async def test_id_token_for_another_sign_in_is_rejected(server, create, claims, name):
@@ -142,9 +156,15 @@ async def test_id_token_for_another_sign_in_is_rejected(server, create, claims, 
     ],
 )
 def test_only_google_may_leave_out_the_scheme_of_its_issuer(issuer, claim, is_valid):
-    token = id_token({"iss": claim, "aud": "spanhouse", "exp": 60, "nonce": "n", "sub": "17"})
+    token = id_token({"iss": claim, "aud": "spanhouse", "iat": 0, "exp": 60, "nonce": "n", "sub": "17"})
     with nullcontext() if is_valid else pytest.raises(ProviderError, match="wrong iss"):
         read_id_token(token, issuer=issuer, client_id="spanhouse", nonce="n", now=0)
+
+
+def test_id_token_may_have_a_chain_of_certificates_and_many_groups():
+    claims = {"iss": "i", "aud": "spanhouse", "iat": 0, "exp": 60, "nonce": "n", "sub": "17", "groups": ["g"] * 50_000}
+    token = id_token(claims, x5c=["c" * 2000])
+    assert read_id_token(token, issuer="i", client_id="spanhouse", nonce="n", now=0) == claims
 
 
 @pytest.mark.parametrize(
@@ -177,8 +197,8 @@ async def test_rejected_scope_for_groups_is_left_out_once_and_only_for_that_sign
     attempt = await provider.attempt_after_invalid_scope(Attempt.create("/map"))
 
     assert (Attempt.from_cookie(attempt.cookie), attempt.next_path) == (attempt, "/map")
-    assert "scope=openid%20profile%20email&" in await provider.authorization_url(attempt)
-    assert "scope=openid%20profile%20email%20groups&" in await provider.authorization_url(ATTEMPT)
+    assert "scope=openid+profile+email&" in await provider.authorization_url(attempt)
+    assert "scope=openid+profile+email+groups&" in await provider.authorization_url(ATTEMPT)
     assert await provider.attempt_after_invalid_scope(attempt) is None
     assert await create(groups_claim="roles").attempt_after_invalid_scope(ATTEMPT) is None
 
@@ -242,6 +262,7 @@ async def test_client_authenticates_in_the_way_that_the_provider_accepts(server,
         ("/token", (307, b""), "invalid", "redirects are not followed"),
         ("/token", (400, {"error": "invalid_grant"}), "expired", "invalid_grant"),
         ("/token", (200, {"id_token": "a.é.c"}), "invalid", "damaged"),
+        ("/token", (200, {"id_token": "MQ.e30.c2ln"}), "invalid", "damaged"),
         ("/token", (200, {"access_token": "access"}), "invalid", "missing"),
         ("/token", (200, {"padding": "x" * (1 << 20)}), "invalid", "larger than 1 MiB"),
     ],
@@ -250,6 +271,28 @@ async def test_wrong_answer_is_named(server, create, path, answer, code, text):
     server.answers[path] = answer
     message = await failure(create())
     assert (message.partition(":")[0], text in message, server.paths[-1]) == (code, True, path), message
+
+
+async def test_limit_of_size_applies_after_decompression(create):
+    with http_recipient() as provider:
+        provider.respond = lambda request: (200, gzip.compress(b" " * (2 << 20)), ("Content-Encoding", "gzip"))
+        assert "larger than 1 MiB" in await failure(create(issuer=provider.url))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "beginning", [b"HTTP/1.1 200 OK\r\nEndless: ", b"HTTP/1.1 200 OK\r\nContent-Length: 60000\r\n\r\n"]
+)
+async def test_request_to_a_trickling_provider_ends_at_the_time_limit(create, monkeypatch, beginning):
+    monkeypatch.setattr(transport, "_MAX_SECONDS", 0.3)
+    with trickling_server(beginning) as port:
+        assert "has not answered within 0.3 s" in await failure(create(issuer=f"http://127.0.0.1:{port}"))
+
+
+async def test_access_token_that_no_header_can_carry_is_not_quoted(server, create):
+    del server.claims["groups"]
+    server.answers["/token"] = 200, {"access_token": "hunter2\nX: 1", "id_token": id_token(server.claims)}
+    assert (await failure(create())).endswith("/userinfo: the request has an invalid header")
 
 
 async def test_configuration_of_another_issuer_or_without_https_is_rejected(server, create):

@@ -50,10 +50,6 @@ class Attempt:
     def code_verifier(self) -> str:
         return _hash(f"verifier {self.secret}")
 
-    @property
-    def code_challenge(self) -> str:
-        return _hash(self.code_verifier)
-
 
 def _own_path(text: str) -> str:
     """Return a path within this application, or "/". A path that is too long for the cookie loses its parameters."""

@@ -1,8 +1,12 @@
 """What a provider says about a user."""
 
-from base64 import urlsafe_b64decode
+import sys
 from collections.abc import Mapping
 from typing import Any
+
+from authlib.oidc.core import CodeIDToken
+from joserfc.errors import ClaimError, JoseError
+from joserfc.jws import JWSRegistry, extract_compact
 
 from spanhouse_access.errors import ProviderError
 from spanhouse_access.oidc.transport import parse_object
@@ -13,28 +17,32 @@ _CLOCK_SKEW_SECONDS = 60
 _GOOGLE = "https://accounts.google.com"  # its tokens name it with or without the scheme
 
 
-def read_id_token(token: object, *, issuer: str, client_id: str, nonce: str, now: float) -> Claims:
+class _LargeTokens(JWSRegistry):
+    """Accepts tokens with a chain of certificates or many groups. The size of the response limits them."""
+
+    max_header_length = max_payload_length = max_signature_length = sys.maxsize
+
+
+def read_id_token(token: object, *, issuer: str, client_id: str, nonce: str, now: int) -> Claims:
     """Return the claims of an ID token that is meant for this sign-in. now: unix seconds. Raises ProviderError.
 
     The token must come straight from the token endpoint. TLS then replaces the check of its signature (OpenID Connect
     Core 1.0, 3.1.3.7).
     """
     claims = _decode(token)
-    audience, expires_at = claims.get("aud"), claims.get("exp")
-    audiences = audience if isinstance(audience, list) else [audience]
-    issuers = (issuer, issuer.removeprefix("https://")) if issuer == _GOOGLE else (issuer,)
-    checks = {
-        "iss": claims.get("iss") in issuers,
-        "aud": client_id in audiences,
-        "azp": claims.get("azp", client_id if len(audiences) == 1 else None) == client_id,
-        "exp": isinstance(expires_at, int | float) and now < expires_at + _CLOCK_SKEW_SECONDS,
-        "nonce": claims.get("nonce") == nonce,
-        "sub": isinstance(claims.get("sub"), str) and bool(claims["sub"]),
-    }
-    for name, is_valid in checks.items():
-        if not is_valid:
-            hint = "; compare the clocks of both machines" if name == "exp" else ""
-            raise ProviderError("invalid", f"the ID token has a wrong {name}: {claims.get(name)!r:.200}{hint}")
+    issuers = [issuer, issuer.removeprefix("https://")] if issuer == _GOOGLE else [issuer]
+    id_token = CodeIDToken(
+        claims,
+        header={},
+        options={"iss": {"values": issuers}, "sub": {"allow_blank": False}},
+        params={"client_id": client_id, "nonce": nonce},
+    )
+    try:
+        id_token.validate(now, _CLOCK_SKEW_SECONDS)
+    except ClaimError as error:
+        name = error.claim
+        hint = "; compare the clocks of both machines" if name in ("exp", "iat", "nbf") else ""
+        raise ProviderError("invalid", f"the ID token has a wrong {name}: {claims.get(name)!r:.200}{hint}") from None
     return claims
 
 
@@ -70,11 +78,10 @@ def _find(value: object, path: str) -> object:
     return next((result for result in results if result is not None), None)
 
 
-def _decode(token: object) -> Claims:
-    parts = token.split(".") if isinstance(token, str) else []
+def _decode(token: object) -> dict[str, Any]:
     try:
-        claims = parse_object(urlsafe_b64decode(f"{parts[1]}==")) if len(parts) == 3 else None
-    except ValueError:
+        claims = parse_object(extract_compact(str(token).encode(), registry=_LargeTokens()).payload)
+    except JoseError, ValueError:
         claims = None
     if claims is None:
         raise ProviderError("invalid", "the ID token is missing, encrypted or damaged")

@@ -1,11 +1,11 @@
 """The endpoints of a provider (OpenID Connect Discovery 1.0)."""
 
 from collections.abc import Callable
+from urllib.parse import urlsplit
 
 import anyio
 from pydantic import BaseModel, ValidationError
 from spanhouse_runtime.loopback import is_loopback
-from urllib3.util import parse_url
 
 from spanhouse_access.errors import ProviderError
 from spanhouse_access.oidc.transport import Transport
@@ -64,8 +64,8 @@ class Discovery:
 
     def _is_encrypted(self, text: str) -> bool:
         try:
-            url = parse_url(text)
+            url = urlsplit(text)
         except ValueError:
             return False
-        is_local = url.scheme == "http" and is_loopback(url.host) and is_loopback(parse_url(self._issuer).host)
-        return bool(url.host) and (url.scheme == "https" or is_local)
+        is_local = url.scheme == "http" and is_loopback(url.hostname) and is_loopback(urlsplit(self._issuer).hostname)
+        return bool(url.hostname) and (url.scheme == "https" or is_local)

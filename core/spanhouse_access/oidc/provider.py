@@ -1,12 +1,13 @@
 """The two steps of a sign-in: to the provider, and back with a code."""
 
 import logging
-import re
-from base64 import b64encode
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any
-from urllib.parse import quote, urlencode
+
+from authlib.integrations.httpx_client import OAuth2Auth, OAuth2ClientAuth
+from authlib.oauth2.rfc6749.parameters import prepare_grant_uri
+from authlib.oauth2.rfc7636 import create_s256_code_challenge
 
 from spanhouse_access.config import ProviderConfig
 from spanhouse_access.errors import ProviderError
@@ -19,7 +20,6 @@ logger = logging.getLogger("spanhouse")
 
 _SCOPES = ("openid", "profile", "email")
 _BASIC, _POST = "client_secret_basic", "client_secret_post"
-_ACCESS_TOKEN = re.compile(r"[ -~]+")
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,18 +49,17 @@ class Provider:
     async def authorization_url(self, attempt: Attempt) -> str:
         """Return the address at which the user signs in."""
         metadata = await self._discovery.metadata()
-        parameters = {
-            "response_type": "code",
-            "client_id": self._config.client_id,
-            "redirect_uri": self._redirect_uri,
-            "scope": " ".join(self._scopes(metadata, attempt)),
-            "state": attempt.state,
-            "nonce": attempt.nonce,
-            "code_challenge": attempt.code_challenge,
-            "code_challenge_method": "S256",
-        }
-        endpoint = metadata.authorization_endpoint
-        return f"{endpoint}{'&' if '?' in endpoint else '?'}{urlencode(parameters, quote_via=quote)}"
+        return prepare_grant_uri(
+            metadata.authorization_endpoint,
+            self._config.client_id,
+            response_type="code",
+            redirect_uri=self._redirect_uri,
+            scope=self._scopes(metadata, attempt),
+            state=attempt.state,
+            nonce=attempt.nonce,
+            code_challenge=create_s256_code_challenge(attempt.code_verifier),
+            code_challenge_method="S256",
+        )
 
     async def attempt_after_invalid_scope(self, attempt: Attempt) -> Attempt | None:
         """Return an attempt without the scope for groups, or None if the rejected one did not request it.
@@ -87,7 +86,7 @@ class Provider:
             issuer=metadata.issuer,
             client_id=self._config.client_id,
             nonce=attempt.nonce,
-            now=self._clock() / 1000,
+            now=self._clock() // 1000,
         )
         name, groups = find_name(claims), find_groups(claims, claim)
         if name is None or groups is None:
@@ -113,20 +112,13 @@ class Provider:
         return (*_SCOPES, claim) if is_offered and not attempt.omits_groups_scope else _SCOPES
 
     async def _request_tokens(self, metadata: Metadata, form: Mapping[str, str]) -> Reply:
-        url, client_id, secret = metadata.token_endpoint, self._config.client_id, self._read_secret()
-        if secret is None:
-            return await self._transport.request(url, form={**form, "client_id": client_id})
+        secret = self._read_secret()
         # A provider lists the methods of all its clients, and may accept only one from this client.
         offered = metadata.token_endpoint_auth_methods_supported or ()
         methods = [method for method in (_BASIC, _POST) if method in offered] or [_BASIC, _POST]
-        for method in sorted(methods, key=lambda method: method != self._accepted_method):
-            if method == _BASIC:
-                credentials = b64encode(f"{quote(client_id, safe='')}:{quote(secret, safe='')}".encode()).decode()
-                reply = await self._transport.request(url, authorization=f"Basic {credentials}", form=form)
-            else:
-                reply = await self._transport.request(
-                    url, form={**form, "client_id": client_id, "client_secret": secret}
-                )
+        for method in sorted(methods, key=lambda method: method != self._accepted_method) if secret else ["none"]:
+            auth = OAuth2ClientAuth(self._config.client_id, secret, method)
+            reply = await self._transport.request(metadata.token_endpoint, auth=auth, form=form)
             if reply.status == 200:
                 self._accepted_method = method
             if reply.status != 401 and reply.error != "invalid_client":
@@ -135,9 +127,9 @@ class Provider:
 
     async def _request_user_info(self, metadata: Metadata, tokens: Mapping[str, Any], subject: str) -> Claims:
         token = tokens.get("access_token")
-        if not (metadata.userinfo_endpoint and isinstance(token, str) and _ACCESS_TOKEN.fullmatch(token)):
+        if not (metadata.userinfo_endpoint and isinstance(token, str) and token and token.isascii()):
             return {}
-        reply = await self._transport.request(metadata.userinfo_endpoint, authorization=f"Bearer {token}")
+        reply = await self._transport.request(metadata.userinfo_endpoint, auth=OAuth2Auth({"access_token": token}))
         if reply.status in (401, 403):  # some providers allow this only for other kinds of tokens
             logger.warning("%s has answered %d; using only the ID token", reply.url, reply.status)
             return {}

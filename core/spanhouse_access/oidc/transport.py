@@ -1,24 +1,28 @@
 """HTTP requests to the provider. Redirects are not followed, so secrets go only to the addresses that it names."""
 
-import time
+import asyncio
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
-from urllib.parse import unquote, urlencode
-from urllib.request import getproxies_environment
 
 import anyio
+import httpx2
 import orjson
-import urllib3
-from anyio import to_thread
-from spanhouse_client.proxies import is_direct
-from urllib3.util import parse_url
+from spanhouse_runtime.http_client import (
+    InvalidProxy,
+    ResponseTooLarge,
+    create_async_client,
+    describe_failure,
+    fetch,
+    proxy_from_environment,
+)
 
 from spanhouse_access.errors import ProviderError
 
 _MAX_SECONDS = 10
 _MAX_BYTES = 1 << 20
-_MAX_THREADS = 16
+_MAX_CONNECTIONS = 16
+_HEADERS = {"Accept": "application/json"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,28 +54,30 @@ class Reply:
 
 
 class Transport:
-    """Sends requests in threads of its own, so that a slow provider delays nothing else."""
+    """Sends few requests at a time, because anybody can cause them."""
 
     def __init__(self) -> None:
-        self._threads = anyio.CapacityLimiter(_MAX_THREADS)
+        self._connections = anyio.Semaphore(_MAX_CONNECTIONS)
 
-    async def request(self, url: str, *, authorization: str = "", form: Mapping[str, str] | None = None) -> Reply:
+    async def request(
+        self, url: str, *, auth: httpx2.Auth | None = None, form: Mapping[str, str] | None = None
+    ) -> Reply:
         """POST a form, or GET without one. Raises ProviderError if no complete response arrives."""
-        headers = {"Accept": "application/json", "User-Agent": "Spanhouse"}
-        if authorization:
-            headers["Authorization"] = authorization
-        if form:
-            headers["Content-Type"] = "application/x-www-form-urlencoded"
-        body = urlencode(form) if form else None
+        method, proxy = "POST" if form else "GET", proxy_from_environment(url, "https")
         try:
             with anyio.fail_after(_MAX_SECONDS):
-                return await to_thread.run_sync(
-                    _send, url, headers, body, abandon_on_cancel=True, limiter=self._threads
-                )
+                # In a thread, because loading the system's certificates would block the event loop.
+                async with self._connections, await asyncio.to_thread(create_async_client, url, proxy=proxy) as client:
+                    status, body = await fetch(client, method, url, _MAX_BYTES, auth=auth, data=form, headers=_HEADERS)
+        except InvalidProxy:
+            raise ProviderError("invalid", "the environment variable https_proxy is not a valid URL") from None
+        except ResponseTooLarge:
+            raise ProviderError("invalid", f"the response of {url} is larger than 1 MiB") from None
         except TimeoutError:
             raise ProviderError("unavailable", f"{url} has not answered within {_MAX_SECONDS} s") from None
-        except (urllib3.exceptions.HTTPError, OSError) as error:
-            raise ProviderError("unavailable", f"cannot reach {url}: {error}") from None
+        except (httpx2.HTTPError, httpx2.InvalidURL, OSError) as error:
+            raise ProviderError("unavailable", f"cannot reach {url}: {describe_failure(error)}") from None
+        return Reply(url, status, parse_object(body))
 
 
 def parse_object(text: bytes) -> dict[str, Any] | None:
@@ -81,32 +87,3 @@ def parse_object(text: bytes) -> dict[str, Any] | None:
     except orjson.JSONDecodeError:
         return None
     return document if isinstance(document, dict) else None
-
-
-def _send(url: str, headers: Mapping[str, str], body: str | None) -> Reply:
-    deadline, content = time.monotonic() + _MAX_SECONDS, bytearray()
-    options: dict[str, Any] = {"timeout": _MAX_SECONDS, "retries": False, "redirect": False, "preload_content": False}
-    with (
-        _create_pool(url) as pool,
-        pool.urlopen("POST" if body else "GET", url, body=body, headers=headers, **options) as response,
-    ):
-        while chunk := response.read1(_MAX_BYTES, decode_content=False):
-            content += chunk
-            if len(content) > _MAX_BYTES:
-                raise ProviderError("invalid", f"the response of {url} is larger than 1 MiB")
-            if time.monotonic() > deadline:
-                raise TimeoutError
-        return Reply(url, response.status, parse_object(bytes(content)))
-
-
-def _create_pool(url: str) -> urllib3.PoolManager:
-    address = getproxies_environment().get("https")
-    if not address or is_direct(url):
-        return urllib3.PoolManager()
-    try:
-        proxy = parse_url(address if "://" in address else f"http://{address}")
-    except ValueError:  # its message would quote the password
-        raise ProviderError("invalid", "the environment variable https_proxy is not a valid URL") from None
-    credentials = unquote(proxy.auth) if proxy.auth else None
-    headers = urllib3.make_headers(proxy_basic_auth=credentials, proxy_basic_auth_encoding="utf-8")
-    return urllib3.ProxyManager(f"{proxy.scheme}://{proxy.netloc}", proxy_headers=headers)

@@ -12,12 +12,12 @@ from spanhouse_access.control import AccessControl
 from spanhouse_access.errors import ProviderError
 from spanhouse_access.identity import Identity
 from spanhouse_access.oidc.attempt import Attempt
-from spanhouse_access.oidc.provider import Provider
 from spanhouse_access.origin import Origin
 from spanhouse_access.roles import EVERYBODY
 from spanhouse_storage import StoreError
 from starlette.requests import Request, cookie_parser
 from starlette.responses import RedirectResponse, Response
+lazy from spanhouse_access.oidc.provider import Provider
 
 from spanhouse_query.access.session_cookie import set_cookie, set_session_cookie
 from spanhouse_query.http_api.adapter import EndpointAdapter
