@@ -15,7 +15,7 @@ from spanhouse_instrumentation.export.destination import read_destinations
 from spanhouse_instrumentation.export.request import compress
 from spanhouse_instrumentation.export.response import ExportResult
 from spanhouse_instrumentation.export.transport import create_endpoint
-from spanhouse_server.internal_telemetry import self_metrics, self_tracing
+from spanhouse_server.internal_telemetry import http_endpoint
 
 from tests.alerting.delivery.recipients import http_recipient, send
 from tests.demo.otlp_sink import otlp_sink
@@ -72,17 +72,8 @@ def notification(url):
     send(webhook_configs=[{"url": url, "http_config": {"proxy_from_environment": True}}])
 
 
-def own_metrics(url):
-    self_metrics.HttpEndpoint(url, "test").send(b"", timeout=30)
-
-
-def own_traces(url):
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("OTEL_EXPORTER_OTLP_ENDPOINT", url)
-        patch.setattr(self_tracing, "FLUSH_SECONDS", 30)
-        exporter = self_tracing._create_http_exporter()
-    exporter.export([])
-    exporter.shutdown()
+def own_telemetry(url):
+    http_endpoint.HttpEndpoint(url, "METRICS", "test").send(b"", timeout=30)
 
 
 def instrumentation(url):
@@ -94,9 +85,7 @@ def agent(url):
 
 
 @pytest.mark.parametrize("is_remote", [False, True], ids=["loopback", "remote"])
-@pytest.mark.parametrize(
-    "client", [python_client, sign_in, notification, own_metrics, own_traces, instrumentation, agent]
-)
+@pytest.mark.parametrize("client", [python_client, sign_in, notification, own_telemetry, instrumentation, agent])
 def test_only_requests_to_other_machines_use_the_proxy(server, start_proxy, client, is_remote):
     proxied = start_proxy(server.url)
 

@@ -1,13 +1,18 @@
+import gzip
 import logging
+import ssl
 from contextlib import asynccontextmanager
 
 import pytest
+import trustme
 from prometheus_client import CollectorRegistry, Counter
+from spanhouse_server.internal_telemetry.http_endpoint import ExportError, HttpEndpoint
 from spanhouse_server.internal_telemetry.self_metrics import SelfMetrics
 
+from tests.alerting.delivery.recipients import http_recipient
 from tests.demo.otlp_sink import otlp_sink
-from tests.support.command import running_server
-from tests.support.polling import eventually
+from tests.support.command import FAST_SPAN_EXPORT, running_server
+from tests.support.polling import MAX_SECONDS, eventually
 from tests.support.ports import free_port
 from tests.support.spans import request, span
 
@@ -124,3 +129,40 @@ async def test_invalid_environment_variable_disables_the_export(sink, monkeypatc
 
     assert SelfMetrics.start(registry_with_counter(1), sink.http_url, 1, service="spanhouse", version="1") is None
     assert "cannot export Spanhouse's own metrics" in caplog.text
+
+
+@pytest.mark.slow
+def test_running_server_exports_its_traces(tmp_path):
+    with http_recipient() as endpoint:
+        variables = {"OTEL_EXPORTER_OTLP_ENDPOINT": f"{endpoint.url}/", "OTEL_EXPORTER_OTLP_HEADERS": "x-key=7"}
+        with running_server("up", tmp_path / "data", **variables, **FAST_SPAN_EXPORT) as server:
+            server.get("/api/v1/services")
+            eventually(lambda: any(b"/api/v1/services" in gzip.decompress(sent.body) for sent in endpoint.requests))
+
+    assert {(sent.path, sent.headers["X-Key"]) for sent in endpoint.requests} == {("/v1/traces", "7")}
+
+
+def test_variables_of_a_signal_select_certificates_and_compression(tmp_path, monkeypatch):
+    authority, tls = trustme.CA(), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    authority.issue_cert("127.0.0.1").configure_cert(tls)
+    authority.configure_trust(tls)
+    tls.verify_mode = ssl.CERT_REQUIRED
+    client = authority.issue_cert("client.test")
+    files = {"CERTIFICATE": authority.cert_pem, "CLIENT_CERTIFICATE": client.cert_chain_pems[0]}
+    for name, content in (files | {"CLIENT_KEY": client.private_key_pem}).items():
+        content.write_to_path(str(tmp_path / name))
+        monkeypatch.setenv(f"OTEL_EXPORTER_OTLP_TRACES_{name}", str(tmp_path / name))
+    monkeypatch.setenv("OTEL_EXPORTER_OTLP_COMPRESSION", "none")
+
+    with http_recipient(tls) as endpoint:
+        HttpEndpoint(endpoint.url, "TRACES", "test").send(b"spans", MAX_SECONDS)
+        with pytest.raises(ExportError, match="CERTIFICATE_VERIFY_FAILED"):
+            HttpEndpoint(endpoint.url, "METRICS", "test").send(b"points", MAX_SECONDS)
+
+    assert [(sent.body, sent.headers["Content-Encoding"]) for sent in endpoint.requests] == [(b"spans", None)]
+
+
+def test_invalid_header_is_not_quoted(sink, monkeypatch):
+    monkeypatch.setenv("OTEL_EXPORTER_OTLP_HEADERS", "authorization=hunter2%0Aa")
+    with pytest.raises(ExportError, match=r"^the request has an invalid header$"):
+        HttpEndpoint(sink.http_url, "METRICS", "test").send(b"", MAX_SECONDS)

@@ -1,22 +1,15 @@
 """Export of the server's own metrics over OTLP, to the collector in this process or to another endpoint."""
 
 import asyncio
-import gzip
 import logging
-import os
-import ssl
 import threading
 import time
-import urllib.error
-import urllib.request
 import uuid
 from collections.abc import Mapping
-from typing import Any
 
-from opentelemetry.util.re import parse_env_headers
 from prometheus_client import CollectorRegistry
-from spanhouse_client.proxies import is_direct
 
+from spanhouse_server.internal_telemetry.http_endpoint import HttpEndpoint
 from spanhouse_server.internal_telemetry.local_collector import AcceptRequest, LocalCollector
 from spanhouse_server.internal_telemetry.otlp_metrics import metrics_request
 
@@ -25,8 +18,6 @@ logger = logging.getLogger("spanhouse")
 PATH = "/v1/metrics"
 TIMEOUT_SECONDS = 10.0
 FLUSH_SECONDS = 1.0
-# The variables for metrics override those for all signals.
-_ENV_PREFIXES = ("OTEL_EXPORTER_OTLP_METRICS_", "OTEL_EXPORTER_OTLP_")
 
 
 class SelfMetrics:
@@ -69,7 +60,7 @@ class SelfMetrics:
         if not isinstance(destination, str):
             return cls(registry, LocalCollector(destination), interval, resource)
         try:
-            endpoint = HttpEndpoint(destination, f"{service}/{version}")
+            endpoint = HttpEndpoint(destination + PATH, "METRICS", f"{service}/{version}")
         except (OSError, ValueError) as error:
             logger.warning("cannot export Spanhouse's own metrics; check the environment variables OTEL_*: %s", error)
             return None
@@ -100,49 +91,3 @@ class SelfMetrics:
         if self._is_failing:
             logger.info("exporting Spanhouse's own metrics to %s again", self._destination)
         self._is_failing = False
-
-
-class HttpEndpoint:
-    """An OTLP/HTTP endpoint that receives metrics. url: address without `/v1/metrics`.
-
-    The environment variables OTEL_EXPORTER_OTLP_HEADERS and OTEL_EXPORTER_OTLP_CERTIFICATE apply. The constructor
-    raises OSError or ValueError if they are invalid.
-    """
-
-    def __init__(self, url: str, user_agent: str) -> None:
-        self._url = url + PATH
-        self._headers = {
-            "Content-Type": "application/x-protobuf",
-            "Content-Encoding": "gzip",
-            "User-Agent": user_agent,
-            **parse_env_headers(_read_variable("HEADERS"), liberal=True),
-        }
-        context = ssl.create_default_context(cafile=_read_variable("CERTIFICATE") or None)
-        proxies = urllib.request.ProxyHandler({} if is_direct(url) else None)
-        self._opener = urllib.request.build_opener(_NoRedirects, proxies, urllib.request.HTTPSHandler(context=context))
-
-    def __str__(self) -> str:
-        return self._url
-
-    def send(self, body: bytes, timeout: float) -> None:
-        """Send an OTLP request with metrics. Raises an exception if the endpoint does not accept the request."""
-        data = gzip.compress(body, compresslevel=1)
-        request = urllib.request.Request(self._url, data, self._headers, method="POST")  # noqa: S310 - see HttpUrl
-        try:
-            with self._opener.open(request, timeout=timeout) as response:
-                response.read()
-        except urllib.error.HTTPError as error:
-            error.close()  # it holds the connection
-            raise
-
-
-class _NoRedirects(urllib.request.HTTPRedirectHandler):
-    """Treats HTTP redirects as errors, because `urllib` would follow them with GET and without the metrics."""
-
-    def redirect_request(self, *_: Any, **__: Any) -> None:
-        return None
-
-
-def _read_variable(name: str) -> str:
-    """Return a variable for OpenTelemetry exporters, by the last part of its name, or an empty string."""
-    return next((value for prefix in _ENV_PREFIXES if (value := os.environ.get(prefix + name))), "")

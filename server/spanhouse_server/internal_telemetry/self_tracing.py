@@ -9,22 +9,19 @@ import logging
 import os
 import threading
 from collections.abc import Sequence
-from functools import partial
-from typing import TYPE_CHECKING
 
 from opentelemetry import trace
-from spanhouse_client.proxies import is_direct
+lazy from opentelemetry.exporter.otlp.proto.common.trace_encoder import encode_spans
+lazy from opentelemetry.sdk.resources import Resource
+lazy from opentelemetry.sdk.trace import ReadableSpan, TracerProvider
+lazy from opentelemetry.sdk.trace.export import BatchSpanProcessor, SpanExporter, SpanExportResult
 
+from spanhouse_server.internal_telemetry.http_endpoint import HttpEndpoint
 from spanhouse_server.internal_telemetry.local_collector import AcceptRequest, LocalCollector
-
-if TYPE_CHECKING:
-    from opentelemetry.sdk.trace import ReadableSpan
-    from opentelemetry.sdk.trace.export import SpanExporter
 
 logger = logging.getLogger("spanhouse")
 
 FLUSH_SECONDS = 1.0
-_ENDPOINT_VARIABLES = ("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "OTEL_EXPORTER_OTLP_ENDPOINT")
 
 
 class SelfTracing:
@@ -35,15 +32,10 @@ class SelfTracing:
     """
 
     def __init__(self, service: str, version: str, accept: AcceptRequest | None) -> None:
-        # Imported here, because self-tracing can be disabled.
-        from opentelemetry.sdk.resources import Resource
-        from opentelemetry.sdk.trace import TracerProvider
-        from opentelemetry.sdk.trace.export import BatchSpanProcessor
-
         if accept is None or _read_endpoint():
-            exporter = _create_http_exporter()
+            exporter = _create_exporter(HttpEndpoint(_read_endpoint(), "TRACES", f"{service}/{version}"))
         else:
-            exporter = _create_local_exporter(LocalCollector(accept))
+            exporter = _create_exporter(LocalCollector(accept))
         resource = Resource.create({"service.name": service, "service.version": version})
         self._provider = TracerProvider(resource=resource, shutdown_on_exit=False)
         self._provider.add_span_processor(BatchSpanProcessor(exporter))
@@ -77,32 +69,19 @@ class SelfTracing:
 
 
 def _read_endpoint() -> str:
-    return next(filter(None, map(os.environ.get, _ENDPOINT_VARIABLES)), "")
+    base = os.environ.get("OTEL_EXPORTER_OTLP_ENDPOINT", "")
+    return os.environ.get("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT") or (base and f"{base.removesuffix('/')}/v1/traces")
 
 
-def _create_http_exporter() -> SpanExporter:
-    import requests
-    from opentelemetry.exporter.otlp.proto.http.trace_exporter import OTLPSpanExporter
-
-    url, session = _read_endpoint(), None
-    if is_direct(url) and requests.utils.get_environ_proxies(url):
-        session = requests.Session()  # without `trust_env`, it would also ignore REQUESTS_CA_BUNDLE
-        session.request = partial(session.request, proxies={"http": "", "https": ""})  # type: ignore[method-assign]
-    return OTLPSpanExporter(timeout=FLUSH_SECONDS, session=session)
-
-
-def _create_local_exporter(collector: LocalCollector) -> SpanExporter:
-    """Return an exporter to the collector in this process, which needs neither network nor authentication."""
-    from opentelemetry.exporter.otlp.proto.common.trace_encoder import encode_spans
-    from opentelemetry.sdk.trace.export import SpanExporter, SpanExportResult
-
-    class LocalExporter(SpanExporter):
+def _create_exporter(destination: HttpEndpoint | LocalCollector) -> SpanExporter:
+    # The base class is imported only now, because self-tracing can be disabled.
+    class Exporter(SpanExporter):
         def export(self, spans: Sequence[ReadableSpan]) -> SpanExportResult:
             try:
-                collector.send(encode_spans(spans).SerializeToString(), FLUSH_SECONDS)
+                destination.send(encode_spans(spans).SerializeToString(), FLUSH_SECONDS)
             except Exception as error:  # of any kind: exporters report failures by their result
-                logger.debug("cannot store %d spans of Spanhouse itself: %r", len(spans), error)
+                logger.debug("cannot export %d spans of Spanhouse itself: %r", len(spans), error)
                 return SpanExportResult.FAILURE
             return SpanExportResult.SUCCESS
 
-    return LocalExporter()
+    return Exporter()
