@@ -80,7 +80,7 @@ services:
       interval: 10s
       timeout: 5s
       retries: 3
-      start_period: 30s
+      start_period: 30m  # for a migration, or the recovery of a large WAL
 
   query:
     <<: *spanhouse

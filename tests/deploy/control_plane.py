@@ -14,7 +14,7 @@ from tests.support.ports import free_ports
 
 # Kills the process group when the standard input is closed, so that nothing remains even if pytest is killed.
 UNTIL_INPUT_ENDS = 'exec 3<&0; (read -r _ <&3; kill -KILL 0) & exec "$@"'
-CONTROLLERS = "serviceaccount,statefulset,deployment,replicaset,job,daemonset"
+CONTROLLERS = "serviceaccount,statefulset,deployment,replicaset,job,daemonset,garbagecollector"
 
 
 class ControlPlane:

@@ -4,6 +4,8 @@ import base64
 import json
 import re
 import secrets
+import shlex
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 import yaml
@@ -13,7 +15,7 @@ from tests.cli.readiness import is_ready
 from tests.deploy.conftest import DEPLOY
 from tests.deploy.control_plane import running_control_plane
 from tests.deploy.environments import image_environment, set_password
-from tests.deploy.real_kubernetes import NEEDS_RUNNING_PODS, NODE, wait_for_pods
+from tests.deploy.real_kubernetes import NEEDS_RUNNING_PODS, NODE, list_volumes, wait_for_pods
 from tests.support.command import http_request, invoke_command, running_command
 from tests.support.polling import eventually
 from tests.support.ports import free_ports
@@ -102,13 +104,43 @@ def test_existing_server_gets_collectors_and_query_services(plane):
         values = options(variables(pod))
         assert (values["access"], values["store"]) == ("required", "https://clickhouse.example.com:8443")
 
-    # The Job cannot end without a kubelet, so the upgrade must leave the collector as it is.
-    flags = "--reuse-values --set options.store_replicated=true --timeout 3s"
-    assert "pre-upgrade" in plane.run(f"helm upgrade spanhouse deploy/helm -n server {flags}").stderr
-    (pod,) = eventually(lambda: plane.objects("server", "pods -l app.kubernetes.io/component=migrate")).values()
-    assert variables(pod)["SPANHOUSE_STORE_REPLICATED"] == "true"
-    (collector,) = plane.objects("server", "statefulsets").values()
-    assert "SPANHOUSE_STORE_REPLICATED" not in variables(collector["spec"]["template"])
+
+def run_hook(plane, namespace, component):
+    """Do the work of a kubelet for the Job of an upgrade, as far as it runs kubectl. Return the other pods."""
+    selector = f"pods -l app.kubernetes.io/component={component} --field-selector=status.phase=Pending"
+    ((name, pod),) = eventually(lambda: plane.objects(namespace, selector)).items()
+    (container,) = pod["spec"]["containers"]
+    if container.get("command") == ["kubectl"]:
+        account = f"--as=system:serviceaccount:{namespace}:{pod['spec']['serviceAccountName']}"
+        plane.output(shlex.join(["kubectl", account, *container["args"]]))
+    other_pods = plane.objects(namespace, "pods -l 'app.kubernetes.io/component in (collector,query)'")
+    status = json.dumps({"status": {"phase": "Succeeded"}})
+    plane.output(f"kubectl -n {namespace} patch pod {name} --subresource=status -p '{status}'")
+    return other_pods
+
+
+def test_upgrade_stops_the_pods_of_another_image_before_it_migrates(plane):
+    def upgrade(values):
+        command = f"helm upgrade spanhouse deploy/helm -n stop --reuse-values --set {values}"
+        with ThreadPoolExecutor() as pool:
+            result = pool.submit(plane.output, command)
+            run_hook(plane, "stop", "stop")
+            pods_during_migration = run_hook(plane, "stop", "migrate")
+            result.result()
+        return pods_during_migration
+
+    pods = ["spanhouse-collector-0", "spanhouse", "spanhouse"]
+    install(plane, "stop", EXISTING_SERVER.replace("helm install", "helm install --set options.store_replicated=true"))
+    wait_for_pods(plane, "stop", pods)
+    volumes = list_volumes(plane, "stop")
+
+    assert len(upgrade("query.replicas=2")) == len(pods)
+    assert upgrade("image.tag=next") == {}
+
+    eventually(lambda: len(plane.objects("stop", "pods")) == len(pods))
+    images = {pod["spec"]["containers"][0]["image"] for pod in plane.objects("stop", "pods").values()}
+    assert images == {"images.example.com/spanhouse:next"}
+    assert list_volumes(plane, "stop") == volumes
 
 
 def test_upgrade_applies_options_files_and_the_ingress(plane, tmp_path):

@@ -66,6 +66,11 @@ def assert_references_exist(plane, namespace, pods):
                     assert reference["key"] in secrets[reference["name"]]["data"]
 
 
+def list_volumes(plane, namespace):
+    claims = [claim["metadata"] for claim in plane.objects(namespace, "persistentvolumeclaims").values()]
+    return {claim["uid"] for claim in claims if "deletionTimestamp" not in claim}
+
+
 def assert_pod_security_is_enforced(plane):
     result = plane.run("kubectl -n spanhouse run unrestricted --image=test --dry-run=server")
     assert 'violates PodSecurity "restricted' in result.stderr
@@ -73,9 +78,17 @@ def assert_pod_security_is_enforced(plane):
 
 
 def test_single_node_and_agents_get_their_pods(plane):
-    for command in commands(README, "Kubernetes"):
+    *preparation, apply, stop = commands(README, "Kubernetes")
+    for command in (*preparation, apply):
         plane.output(command)
     wait_for_pods(plane, "spanhouse", ["clickhouse-0", "collector-0", "query", "query"])
+    volumes = list_volumes(plane, "spanhouse")
+
+    plane.output(stop)
+    assert plane.objects("spanhouse", "pods").keys() == {"clickhouse-0"}
+    plane.output(apply)
+    wait_for_pods(plane, "spanhouse", ["clickhouse-0", "collector-0", "query", "query"])
+    assert list_volumes(plane, "spanhouse") == volumes
     assert_pod_security_is_enforced(plane)
 
     plane.output(f"echo '{json.dumps(NODE)}' | kubectl create -f -")
@@ -87,15 +100,13 @@ def test_single_node_and_agents_get_their_pods(plane):
         plane.output(command)
 
 
-def test_cluster_gets_its_pods_in_three_steps(plane):
-    create_secret, delete_job, apply_servers, apply_query, apply_all = commands(README, "Cluster")
+def test_cluster_gets_its_pods_in_two_steps(plane):
+    create_secret, delete_job, apply_servers, apply_all = commands(README, "Cluster")
     preparation = [command for command in commands(README, "Kubernetes") if " create " in command]
 
     for command in (*preparation, create_secret, delete_job, apply_servers):
         plane.output(command)
     wait_for_pods(plane, "spanhouse", FIRST_STEP)
-    plane.output(apply_query)
-    wait_for_pods(plane, "spanhouse", [*FIRST_STEP, "query", "query"])
     plane.output(apply_all)
     wait_for_pods(plane, "spanhouse", [*FIRST_STEP, "query", "query", "collector-0", "collector-1", "collector-2"])
     assert_pod_security_is_enforced(plane)

@@ -11,6 +11,11 @@
 {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion | toJson | trimAll "\"" }}
 {{- end }}
 
+{{/* The value of the label `image-id`, by which stop.yaml finds the workloads of other images. */}}
+{{- define "spanhouse.imageId" -}}
+sha-{{ include "spanhouse.image" . | sha256sum | trunc 12 }}
+{{- end }}
+
 {{/* The URL at which pods of any namespace send OTLP over HTTP. */}}
 {{- define "spanhouse.otlpUrl" -}}
 {{ ternary "http" "https" (empty .Values.options.tls_cert) }}://{{ include "spanhouse.name" . }}-otlp.{{ .Release.Namespace }}.svc:4318

@@ -66,6 +66,15 @@
 {{- end }}
 {{- end }}
 
+{{/* The fields of a pod that say where it can run. */}}
+{{- define "spanhouse.scheduling" -}}
+{{- range $key, $value := pick .Values "imagePullSecrets" "nodeSelector" "tolerations" "affinity" "priorityClassName" }}
+{{- if $value }}
+{{ $key }}: {{ toJson $value }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{/* The template of a pod. Takes a list of the root context, the resources and the command. */}}
 {{- define "spanhouse.pod" -}}
 {{- $root := first . }}{{ $command := last . }}{{ $values := $root.Values }}
@@ -85,11 +94,7 @@ spec:
   # Kubernetes would set variables such as SPANHOUSE_PORT, which look like options.
   enableServiceLinks: false
   securityContext: {{ toJson $values.podSecurityContext }}
-  {{- range $key, $value := pick $values "imagePullSecrets" "nodeSelector" "tolerations" "affinity" "priorityClassName" }}
-  {{- if $value }}
-  {{ $key }}: {{ toJson $value }}
-  {{- end }}
-  {{- end }}
+  {{- include "spanhouse.scheduling" $root | nindent 2 }}
   containers:
   - name: spanhouse
     image: {{ include "spanhouse.image" $root | quote }}

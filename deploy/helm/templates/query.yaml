@@ -6,6 +6,7 @@ kind: Deployment
 metadata:
   name: {{ include "spanhouse.name" . }}-query
   labels: {{- include "spanhouse.labels" $pod | nindent 4 }}
+    image-id: {{ include "spanhouse.imageId" . }}
 spec:
   replicas: {{ .Values.query.replicas }}
   selector:

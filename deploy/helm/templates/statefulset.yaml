@@ -11,6 +11,7 @@ kind: StatefulSet
 metadata:
   name: {{ $name }}{{ if not $isEmbedded }}-collector{{ end }}
   labels: {{- include "spanhouse.labels" $pod | nindent 4 }}
+    image-id: {{ include "spanhouse.imageId" . }}
 spec:
   replicas: {{ .Values.collector.replicas }}
   serviceName: {{ $name }}-pods
