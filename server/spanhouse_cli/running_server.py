@@ -1,4 +1,7 @@
-"""HTTP requests of commands to a running Spanhouse."""
+"""HTTP requests of commands to a running Spanhouse.
+
+They use the standard library, because importing httpx2 would add half to the time of a short command.
+"""
 
 import http.client
 import os

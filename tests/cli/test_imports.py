@@ -12,6 +12,7 @@ pytestmark = pytest.mark.slow
 
 SERVER_MODULES = {"spanhouse_server.server", "spanhouse_query", "spanhouse_collector", "spanhouse_alerting", "pydantic"}
 ENGINE_MODULES = {"spanhouse_storage", "clickhouse_connect", "chdb", "numpy"}
+ON_DEMAND_MODULES = {"httpx2", "authlib", "joserfc"}
 
 
 @pytest.fixture(scope="module")
@@ -29,7 +30,15 @@ def test_client_imports_neither_the_server_nor_the_engine(server, arguments):
     imports = {line.split()[-1] for line in output.splitlines() if line.startswith("import time:")}
 
     assert "click" in imports
-    assert imports & (SERVER_MODULES | ENGINE_MODULES) == set()
+    assert imports & (SERVER_MODULES | ENGINE_MODULES | ON_DEMAND_MODULES) == set()
+
+
+def test_server_that_calls_nobody_imports_no_http_client(tmp_path):
+    with running_server("up", tmp_path / "data", "--no-local-agent", cold=True, PYTHONPROFILEIMPORTTIME="1") as server:
+        imports = {line.split()[-1] for line in server.log.splitlines() if line.startswith("import time:")}
+
+    assert "starlette" in imports
+    assert imports & ON_DEMAND_MODULES == set()
 
 
 @pytest.mark.parametrize(("variables", "threads"), [({}, "1"), ({"OPENBLAS_NUM_THREADS": "3"}, "3")])
