@@ -18,7 +18,7 @@ from spanhouse_storage.errors import (
     StoreError,
     StoreUnavailable,
 )
-from spanhouse_storage.migrations import Migration, check_schema, known_migrations, migrate
+from spanhouse_storage.migrations import check_schema, migrate
 from spanhouse_storage.pool import QueryPool, Rows
 from spanhouse_storage.retention import apply_retention
 from spanhouse_storage.store import Store, open_store
@@ -34,7 +34,6 @@ __all__ = [
     "MatchedCalls",
     "MatchedEdges",
     "Matching",
-    "Migration",
     "QueryCancelled",
     "QueryLimits",
     "QueryPool",
@@ -54,7 +53,6 @@ __all__ = [
     "apply_retention",
     "check_schema",
     "edges_sql",
-    "known_migrations",
     "migrate",
     "open_store",
 ]

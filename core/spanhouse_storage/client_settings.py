@@ -143,7 +143,7 @@ GROUP_LIMIT = frozenset({"max_rows_to_group_by", "group_by_overflow_mode"})
 # Examples of what single statements set. The start tries them, so that a forbidden one is not found by a user.
 STATEMENT_SETTINGS: Settings = {
     "log_comment": "spanhouse",
-    "additional_table_filters": "{'spans': '1'}",
+    "additional_table_filters": "{'spans_v2': '1'}",
     "enable_named_columns_in_function_tuple": 1,
     "mutations_sync": 1,
     "output_format_json_map_as_array_of_tuples": 1,
@@ -162,11 +162,6 @@ LOAD_SETTINGS: Settings = {
     "async_insert": 0,
     "insert_deduplicate": 1,
     "deduplicate_blocks_in_dependent_materialized_views": 1,
-    "input_format_protobuf_oneof_presence": 1,
-    # Otherwise values of a resource are computed again for each of its spans: 7.6 instead of 2.9 µs of CPU per span.
-    "query_plan_merge_expressions": 0,
-    # Does not improve the views, but takes an eighth of the fixed cost of an insert.
-    "optimize_and_compare_chain": 0,
     # Blocks have few rows with equal keys, which are left to merges.
     "optimize_on_insert": 0,
     # Merges create these indexes. Until then, searches read the new parts completely.

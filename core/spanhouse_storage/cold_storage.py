@@ -12,7 +12,7 @@ from spanhouse_storage.store import Store
 from spanhouse_storage.tables import TTLS
 from spanhouse_storage.ttl_rules import TtlRules
 
-COLD_TABLES = ("spans", "spans_v2", "logs")
+COLD_TABLES = ("spans_v2", "logs")
 
 # Each server returns one row, also if it lacks the policy.
 _VOLUMES = """

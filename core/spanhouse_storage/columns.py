@@ -117,14 +117,22 @@ def minutes_of_block(block: bytes) -> list[int]:
     return list(set(reading.array("<u4", height).tolist()))
 
 
-def describe_span_block(block: bytes) -> tuple[int, int]:
-    """Return the number of rows of a block for `spans_v2`, and their `arrived` in unix nanoseconds."""
+def count_rows(block: bytes) -> int:
+    reading = _Reading(block)
+    _width, height = reading.number(), reading.number()
+    return height
+
+
+def read_arrivals(block: bytes) -> tuple[list[int], int]:
+    """Return the minutes of a block of arrivals in unix seconds, and the `arrived` of its segment in nanoseconds."""
     reading = _Reading(block)
     _width, height = reading.number(), reading.number()
     _tenant, _type = reading.text(), reading.text()
     reading.texts(Names())
+    _minute, _type = reading.text(), reading.text()
+    minutes = reading.array("<u4", height)
     _arrived, _type = reading.text(), reading.text()
-    return height, int(reading.array("<i8", 1)[0])
+    return sorted(set(minutes.tolist())), int(reading.array("<i8", height)[0])
 
 
 def _member_types(kind: str) -> list[str]:

@@ -24,7 +24,7 @@ from spanhouse_storage.client_settings import (
 from spanhouse_storage.cluster.layout import SINGLE_SERVER
 from spanhouse_storage.config import EmbeddedConfig
 from spanhouse_storage.deduplication import forget_missing_parts, sync_logs
-from spanhouse_storage.engine import OTLP_PROTO, Settings, Signal
+from spanhouse_storage.engine import OTLP_PROTO, Settings
 from spanhouse_storage.engine_import import CONFIG_FILE, TEMPORARY_FILES, import_chdb, neutral_directory, variable
 from spanhouse_storage.errors import StoreError, StoreUnavailable
 from spanhouse_storage.kill import ignore_idle_kills
@@ -143,12 +143,6 @@ class EmbeddedEngine:
         # With the schema as text, the engine would leave a copy in the working directory.
         return {"format_schema_source": "file", "format_schema": f"{OTLP_PROTO}:{message}"}
 
-    def insert(self, client: Client, signal: Signal, segment: Path, token: str) -> None:
-        """Insert a file, which the engine reads itself. Raises StoreError if no rows were written."""
-        _require_literal_path(segment)
-        settings = {**self.protobuf(signal.message), "insert_deduplication_token": token}
-        self._insert_file(client, signal.table, str(segment), "Protobuf", settings)
-
     def insert_block(self, client: Client, table: str, block: bytes, token: str) -> None:
         from spanhouse_storage.columns import minutes_of_block  # commands start faster without numpy
 
@@ -157,8 +151,7 @@ class EmbeddedEngine:
         with counting, _anonymous_file() as file:
             file.write(block)
             file.seek(0)
-            path = f"/dev/fd/{file.fileno()}"
-            self._insert_file(client, table, path, "Native", {"insert_deduplication_token": token})
+            self._insert_file(client, table, f"/dev/fd/{file.fileno()}", token)
 
     def close(self) -> None:
         """Close all clients, which ends the engine. The thread of a cancelled query may still be opening one."""
@@ -167,14 +160,14 @@ class EmbeddedEngine:
         for client in self._clients:
             client.close()
 
-    def _insert_file(self, client: Client, table: str, path: str, data_format: str, settings: Settings) -> None:
+    def _insert_file(self, client: Client, table: str, path: str, token: str) -> None:
         if not self._has_synced_logs:
             sync_logs(self._path)
             self._has_synced_logs = True
         # Because of the comment at the end, the driver returns a summary instead of a result in this format.
         result = client.command(
             f"INSERT INTO {table} FROM INFILE {literal(path)} COMPRESSION 'none' "
-            f"{settings_clause(settings)} FORMAT {data_format} -- rows"
+            f"{settings_clause({'insert_deduplication_token': token})} FORMAT Native -- rows"
         )
         if not int(getattr(result, "summary", {}).get("written_rows", 0)):  # such as for a path that matches no file
             raise StoreError(f"the embedded engine stored nothing of {path} in {table}")

@@ -19,22 +19,16 @@ class Signal:
     """A kind of OTLP data, traces, metrics or logs.
 
     name: spanhouse-native converts the data with its function `convert_NAME`.
-    message: protobuf message in otlp.proto, of which files with this data consist.
-    table: ClickHouse table for inserts.
     has_series_limits: whether inserts drop the new series of a metric beyond `max_series`.
-    has_two_span_tables: whether the views write to `spans`, while blocks go to `spans_v2`.
     """
 
     name: str
-    message: str
-    table: str
     has_series_limits: bool = False
-    has_two_span_tables: bool = False
 
 
-TRACES = Signal("traces", "Frame", "otlp_traces_in", has_two_span_tables=True)
-METRICS = Signal("metrics", "MetricsFrame", "otlp_metrics_in", has_series_limits=True)
-LOGS = Signal("logs", "LogsFrame", "otlp_logs_in")
+TRACES = Signal("traces")
+METRICS = Signal("metrics", has_series_limits=True)
+LOGS = Signal("logs")
 
 
 class Engine(Protocol):
@@ -53,9 +47,6 @@ class Engine(Protocol):
 
     def protobuf(self, message: str) -> Settings:
         """Return the settings for the format `Protobuf`. message: name of the protobuf message in otlp.proto."""
-
-    def insert(self, client: Client, signal: Signal, segment: Path, token: str) -> None:
-        """Insert a file of received OTLP data in one statement. Repetitions with the same token have no effect."""
 
     def insert_block(self, client: Client, table: str, block: bytes, token: str) -> None:
         """Insert one block in the format `Native`. Repetitions with the same table and token have no effect."""

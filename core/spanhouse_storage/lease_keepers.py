@@ -54,7 +54,9 @@ async def renewing(lease: LeaseKeeper) -> AsyncIterator[None]:
 
 
 @asynccontextmanager
-async def holding(pool: QueryPool, name: str, before_wait: Callable[[], None] = lambda: None) -> AsyncIterator[None]:
+async def holding(
+    pool: QueryPool, name: str, before_wait: Callable[[], None] = lambda: None
+) -> AsyncIterator[LeaseKeeper]:
     """Wait until no other process has a lease, and keep it during a block."""
     lease = LeaseKeeper(pool, name, checks_clock=False)
     if not await lease.keep():
@@ -62,7 +64,7 @@ async def holding(pool: QueryPool, name: str, before_wait: Callable[[], None] = 
         while not await lease.keep():  # noqa: ASYNC110 - another process
             await anyio.sleep(POLL_SECONDS)
     async with renewing(lease):
-        yield
+        yield lease
 
 
 class BlockingLeaseKeeper:

@@ -101,7 +101,7 @@ def may_have_lost_parts(store: Store, seconds: float) -> bool:
 
 
 def insert_and_compare(store: Store, segment: Path, token: str, signal: Signal, arrived: int) -> None:
-    """Do what `Store.insert_segment` does with spanhouse-native, and add the parts that the server has lost.
+    """Do what `Store.insert_segment` does, and add the parts that the server has lost.
 
     arrived: when the first request of the segment was received, in unix nanoseconds.
     """

@@ -32,11 +32,10 @@ from spanhouse_storage.errors import (
 )
 from spanhouse_storage.gate import Gate
 from spanhouse_storage.hangup import Hangup
-from spanhouse_storage.span_key import KeyState
-from spanhouse_storage.span_source import SpanSource
 from spanhouse_storage.spare_space import SpareSpace
 from spanhouse_storage.sql import settings_clause, split_long_arrays
 from spanhouse_storage.tenant_filter import TenantFilter
+from spanhouse_storage.versions import LOG_COMMENT
 
 _KILL = "KILL QUERY WHERE Settings['log_comment'] = {query:String} ASYNC"
 _KILL_PREFIX = "KILL QUERY WHERE startsWith(Settings['log_comment'], {prefix:String}) SYNC"
@@ -83,9 +82,8 @@ class QueryPool:
     cluster, the connection is closed instead, and a statement that writes runs until it ends or reaches its limit.
     size: greatest number of clients, which are opened when they are needed. limits: default limits of queries.
     gate: where all statements may have to wait. write_gate: where those that write wait before.
-    span_source: shared by the pools of a store. spare_space: returns that of the current engine.
+    spare_space: returns that of the current engine.
     fit_settings: keeps the settings of a statement within what the engine allows its user.
-    span_key: returns the state of the current engine.
     on_damage: gets the names of the parts that a statement could not read.
     """
 
@@ -98,20 +96,16 @@ class QueryPool:
         *,
         gate: Gate | None = None,
         write_gate: Gate | None = None,
-        span_source: SpanSource | None = None,
         spare_space: Callable[[], SpareSpace | None] = lambda: None,
-        span_key: Callable[[], KeyState] = KeyState,
         on_damage: Callable[[list[str]], None] = lambda _: None,
         has_cold_storage: Callable[[], bool] = lambda: False,
         fit_settings: Callable[[Settings], Settings] = lambda settings: settings,
     ) -> None:
         self._fit_settings = fit_settings
         self._has_cold_storage = has_cold_storage
-        self._span_key = span_key
         self._on_damage = on_damage
         self._spare_space = spare_space
         self._gate, self._write_gate = gate or Gate(), write_gate or Gate()
-        self._span_source = span_source or SpanSource()
         self._open_client = open_client
         self.layout = layout
         self.limits = limits
@@ -122,7 +116,7 @@ class QueryPool:
         self._clients: list[Client] = []
         self._kill_client: Client | None = None
         self._kill_lock = threading.Lock()
-        self._query_prefix = uuid.uuid4().hex
+        self._query_prefix = LOG_COMMENT + uuid.uuid4().hex
         self._tenant_filter = TenantFilter(layout)
         self._calls: set[_CancellableCall] = set()
         self._shard_failure: ShardUnavailable | None = None
@@ -155,10 +149,9 @@ class QueryPool:
         """
 
         def run(client: Client, limit_settings: dict[str, Any]) -> Rows:
-            span_sql = self._choose_span_source(client, sql, limit_settings)
-            tenant_filter = self._tenant_filter.settings(client, span_sql, tenant)
-            current_sql, replica_settings = from_current_replica(span_sql, self.layout)
-            all_settings = self._combine(limit_settings, settings, sql) | tenant_filter
+            tenant_filter = self._tenant_filter.settings(client, sql, tenant)
+            current_sql, replica_settings = from_current_replica(sql, self.layout)
+            all_settings = self._combine(limit_settings, settings) | tenant_filter
             all_settings |= {**replica_settings, **self.layout.read_settings}
             sql_text, sql_parameters = split_long_arrays(current_sql, parameters or {})
             result = client.query(sql_text, parameters=sql_parameters, settings=all_settings)
@@ -181,10 +174,9 @@ class QueryPool:
         """Run a SELECT statement, and return its result as bytes in the ClickHouse format `output`. See `rows`."""
 
         def run(client: Client, limit_settings: dict[str, Any]) -> bytes:
-            span_sql = self._choose_span_source(client, sql, limit_settings)
-            tenant_filter = self._tenant_filter.settings(client, span_sql, tenant)
-            clause = settings_clause(self._combine(limit_settings, settings, sql) | tenant_filter)
-            sql_text, sql_parameters = split_long_arrays(span_sql, parameters or {})
+            tenant_filter = self._tenant_filter.settings(client, sql, tenant)
+            clause = settings_clause(self._combine(limit_settings, settings) | tenant_filter)
+            sql_text, sql_parameters = split_long_arrays(sql, parameters or {})
             return client.raw_query(f"{sql_text}\n{clause}", sql_parameters, dict(self.layout.read_settings), output)
 
         return await self._run(self._share_shard_failure(run, sql), limits, is_read=True)
@@ -201,7 +193,7 @@ class QueryPool:
 
         def run(client: Client, limit_settings: dict[str, Any]) -> None:
             # As an argument of `command`, each setting would need two more statements, which take 11 ms.
-            clause = settings_clause(self._combine(limit_settings, settings, sql))
+            clause = settings_clause(self._combine(limit_settings, settings))
             sql_text, sql_parameters = split_long_arrays(sql, parameters or {})
             client.command(f"{sql_text}\n{clause}", parameters=sql_parameters)
 
@@ -244,8 +236,6 @@ class QueryPool:
             await self._write(run, limits, is_essential=is_essential)
             if token:
                 self._tokens.append((table, token))
-            if table == "spans":
-                self._span_source.include_views()
         with suppress(StoreError), anyio.move_on_after(_INSERT_WAIT_SECONDS):
             await self.wait_for_replicas(table, _INSERT_WAIT_SECONDS)
 
@@ -278,12 +268,8 @@ class QueryPool:
             with suppress(ClickHouseError):
                 client.close()
 
-    def _combine(self, limit_settings: Settings, settings: Settings | None, sql: str = "") -> dict[str, Any]:
-        return dict(self._fit_settings({**limit_settings, **(settings or {}), **self._span_key().settings_for(sql)}))
-
-    def _choose_span_source(self, client: Client, sql: str, limit_settings: dict[str, Any]) -> str:
-        settings = self._combine(limit_settings, self.layout.read_settings)
-        return self._span_source.apply(client, sql, self.layout, settings)
+    def _combine(self, limit_settings: Settings, settings: Settings | None) -> dict[str, Any]:
+        return dict(self._fit_settings({**limit_settings, **(settings or {})}))
 
     async def _read(self, sql: str, parameters: Mapping[str, Any]) -> list[dict[str, Any]]:
         return (await self.rows(sql, parameters)).rows

@@ -6,10 +6,7 @@ import socket
 import threading
 import warnings
 import zlib
-from collections.abc import Generator
 from contextlib import closing
-from pathlib import Path
-from typing import BinaryIO
 from urllib.parse import urlsplit
 
 import clickhouse_connect
@@ -22,11 +19,10 @@ from spanhouse_storage.client_settings import STATEMENT_SETTINGS, workarounds
 from spanhouse_storage.cluster.layout import RESPONDING_SERVERS, Layout, read_layout
 from spanhouse_storage.cluster.watchdog import Watchdog
 from spanhouse_storage.config import QueryLimits, ServerConfig
-from spanhouse_storage.engine import OTLP_PROTO, Settings, Signal
+from spanhouse_storage.engine import OTLP_PROTO, Settings
 from spanhouse_storage.errors import SchemaError, StoreError, is_unknown_database, is_unsupported, open_error
 from spanhouse_storage.kill import ignore_idle_kills
-from spanhouse_storage.prewhere import fall_back_to_where
-from spanhouse_storage.sql import identifier, settings_clause
+from spanhouse_storage.sql import identifier
 from spanhouse_storage.transport import Transport
 from spanhouse_storage.user_profile import WHOLE_RESULTS, UserProfile
 from spanhouse_storage.versions import parse_version, warning_for_version
@@ -113,7 +109,6 @@ class ServerEngine:
             client = self._open(settings)
         except ClickHouseError as error:
             raise open_error(error, self._config.url) from error
-        fall_back_to_where(client)
         ignore_idle_kills(client)
         return client
 
@@ -135,19 +130,6 @@ class ServerEngine:
             "format_schema": f"{schema}package otlp_{zlib.crc32(schema.encode()):08x};\n",
             "format_schema_message_name": message,
         }
-
-    def insert(self, client: Client, signal: Signal, segment: Path, token: str) -> None:
-        """Send SQL statement and data together in the request body.
-
-        In the URL, the statement with its schema could exceed the limits of proxies.
-        """
-        settings = settings_clause({**self.protobuf(signal.message), "insert_deduplication_token": token})
-        statement = f"INSERT INTO {signal.table} {settings} FORMAT Protobuf\n".encode()
-        length = len(statement) + segment.stat().st_size
-        with segment.open("rb") as file:
-            client.raw_insert(
-                "", insert_block=_body(statement, file), transport_settings={"Content-Length": str(length)}
-            )
 
     def insert_block(self, client: Client, table: str, block: bytes, token: str) -> None:
         client.raw_insert(table, insert_block=block, settings={"insert_deduplication_token": token}, fmt="Native")
@@ -232,12 +214,6 @@ class ServerEngine:
             send_receive_timeout=self._receive_timeout,
             autogenerate_session_id=False,
         )
-
-
-def _body(statement: bytes, file: BinaryIO) -> Generator[bytes]:
-    yield statement
-    while chunk := file.read(_CHUNK_BYTES):
-        yield chunk
 
 
 def _socket_options() -> list[tuple[int, int, int]]:

@@ -1,6 +1,5 @@
 """The database that the collector writes to and the query service reads from."""
 
-import tempfile
 import threading
 import time
 import uuid
@@ -24,21 +23,19 @@ from spanhouse_storage.client_settings import (
 from spanhouse_storage.cluster.layout import Layout
 from spanhouse_storage.cluster.shards import Shard, ShardMap
 from spanhouse_storage.config import EmbeddedConfig, QueryLimits, StoreConfig
-from spanhouse_storage.copied_spans import without_copied_spans
 from spanhouse_storage.damage.inspection import Inspection
 from spanhouse_storage.damage.register import DamageRegister
-from spanhouse_storage.deep_maps import without_deep_maps
 from spanhouse_storage.embedded import EmbeddedEngine
-from spanhouse_storage.engine import LOGS, METRICS, TRACES, Engine, Settings, Signal
+from spanhouse_storage.engine import METRICS, TRACES, Engine, Settings, Signal
 from spanhouse_storage.errors import StoreUnavailable, insert_error, query_error
 from spanhouse_storage.expiry_hold import ExpiryHold
 from spanhouse_storage.frame import encode_frame
 from spanhouse_storage.gate import POLL_SECONDS, Gate
 from spanhouse_storage.pool import QueryPool
 from spanhouse_storage.server import ServerEngine, receive_timeout
-from spanhouse_storage.span_key import KeyState, read_embedded_state, stabilize_definition
-from spanhouse_storage.span_source import SpanSource
 from spanhouse_storage.spare_space import SpareSpace
+from spanhouse_storage.stored_blocks import was_upgraded_within, without_stored_blocks
+from spanhouse_storage.versions import LOG_COMMENT
 from spanhouse_storage.write_counts import WRITE_COUNTS
 
 _RECORDER = "recorder"
@@ -51,7 +48,7 @@ class Store:
 
     queries: pool that runs the queries of users for asynchronous code. All other methods block.
     shards: those that receive data; a single server is one. is_embedded: whether no other process can use the store.
-    inserter: unique id of this object. Materialized views can read it from the setting `log_comment` of inserts.
+    inserter: unique id of this object. The points that a limit refuses are counted for it.
     spare_space: for writes that must work on a full disk; None on a server.
     expiry_hold: whether the clock allows deleting data by its age; None on a server.
     history_since: while `spanhouse promote` copies the history, the unix seconds from which it is complete; else 0.
@@ -60,7 +57,6 @@ class Store:
     cold_disks: those of the cold volume, once `check_cold_storage` has read them.
     deletions: grows when `spanhouse delete` has removed data. What was read before must not be used again.
     damage: the parts that are damaged or missing. secret_keys: for the stored receivers and checks.
-    span_key: whether the stored spans still depend on the version of ClickHouse.
     telemetry_gate: where queries for spans and metrics wait until the newest history is copied.
     """
 
@@ -78,13 +74,11 @@ class Store:
         self.damage = DamageRegister(config.engine.path if isinstance(config.engine, EmbeddedConfig) else None)
         quorum = None if isinstance(config.engine, EmbeddedConfig) else config.engine.quorum
         self.shards = ShardMap(engine.client, engine.layout, quorum)
-        self.span_key = read_embedded_state(self.damage.engine) if self.damage.engine else KeyState()
         self.secret_keys = config.secret_keys
         self.span_overrides = config.span_overrides
         self.history_since = 0
         self.deletions = 0
         self.telemetry_gate, self._gate, self._write_gate = Gate(), Gate(), Gate()
-        self._span_source = SpanSource(self.write_count)
         self.size_cutoff = self.points_cutoff = 0
         self.cold_disks: tuple[str, ...] = ()
         self._pools: list[QueryPool] = []
@@ -104,11 +98,6 @@ class Store:
         Call this before the query whose result is to be kept. It takes the tables behind a view, not the view.
         """
         return WRITE_COUNTS.count(tables) if self.is_embedded else None
-
-    @property
-    def counts_writes_by_minute(self) -> bool:
-        """Whether this process knows the minutes of all new spans, because it creates their blocks."""
-        return self.is_embedded and native.is_available()
 
     def red_write_count(self, start: int, end: int) -> int | None:
         """Return the `write_count` of the rollups of requests, for a range of whole minutes in unix nanoseconds."""
@@ -143,40 +132,32 @@ class Store:
     def swap_engines(self, other: Store) -> None:
         """Continue on the engine of another store, which gets this one. Neither may be running a statement."""
         private = ("_engine", "_inspection", "_control", "_loaders")
-        public = ("inserter", "is_embedded", "spare_space", "damage", "expiry_hold", "shards", "span_key")
+        public = ("inserter", "is_embedded", "spare_space", "damage", "expiry_hold", "shards")
         for name in (*private, *public):
             vars(self)[name], vars(other)[name] = vars(other)[name], vars(self)[name]
         for store in (self, other):
             for pool in store._pools:
                 pool.reconnect(store.layout)
 
-    def insert_segment(
-        self, segment: Path, token: str, signal: Signal = TRACES, *, use_views: bool = False, age: float = 0.0
-    ) -> None:
+    def insert_segment(self, segment: Path, token: str, signal: Signal = TRACES, *, age: float = 0.0) -> None:
         """Insert a file of received OTLP data. A repetition with the same token only adds the rows that are missing.
 
-        use_views: whether materialized views create the rows, even if spanhouse-native is installed. ClickHouse only
-        recognizes a repetition that takes the same way, to the same number of shards. The views use the first shard.
+        ClickHouse only recognizes a repetition for the same number of shards.
         age: seconds since the first attempt with this token.
 
         Only one call for each signal may run at a time. Raises StoreUnavailable if a retry may succeed, otherwise
         DataRefused.
         """
         shards = self.shards.current()
-        if use_views or not native.is_available():
-            prepared = without_deep_maps(segment) if signal is LOGS else nullcontext(segment)
-            with prepared as path, self._loader(signal, self.inserter, shards[0]) as client:
-                self._engine.insert(client, signal, path, token)
-            if signal.has_two_span_tables:
-                self._span_source.include_views()
-            return
         for shard, blocks in zip(shards, self.convert(segment, signal, len(shards)), strict=True):
             for table, block in self.blocks_to_insert(blocks, age, shard):
                 self.insert_block(table, block, token, signal, shard)
 
     def blocks_to_insert(self, blocks: native.Blocks, age: float, shard: Shard = _FIRST_SHARD) -> native.Blocks:
-        """Return the blocks, except one that is stored although ClickHouse would not know. See `insert_segment`."""
-        return blocks if self.is_embedded else without_copied_spans(self.rows, self.layout, shard, blocks, age)
+        """Return the blocks, except those that are stored although ClickHouse may not know. See `insert_segment`."""
+        if not was_upgraded_within(self.rows, age):
+            return blocks
+        return without_stored_blocks(self.rows, blocks, shard if self.layout.is_cluster else None)
 
     def convert(self, segment: Path, signal: Signal, shards: int) -> list[native.Blocks]:
         """Return the blocks of a file of received OTLP data for each shard. See `insert_segment`."""
@@ -193,12 +174,6 @@ class Store:
         """
         frame, token = encode_frame(tenant, time.time_ns(), request), uuid.uuid4().hex
         with self._recorder_lock, self._loader(METRICS, _RECORDER, (shards := self.shards.current())[0]) as client:
-            if not native.is_available():
-                with tempfile.NamedTemporaryFile(prefix="spanhouse-") as file:
-                    file.write(frame)
-                    file.flush()
-                    self._engine.insert(client, METRICS, Path(file.name), token)
-                return
             limits = native.read_series_limits(client, _RECORDER)
             for shard, blocks in zip(shards, native.convert(METRICS, frame, limits, len(shards)), strict=True):
                 with self._loader(METRICS, _RECORDER, shard) as shard_client:
@@ -230,14 +205,14 @@ class Store:
     def command(self, sql: str, parameters: Mapping[str, Any] | None = None) -> None:
         """Run an SQL statement that returns no rows, such as CREATE TABLE."""
         try:
-            self._control.command(sql, dict(parameters or {}), settings=dict(self.span_key.settings_for(sql)))
+            self._control.command(sql, dict(parameters or {}))
         except ClickHouseError as error:
             raise query_error(error) from error
 
     def rows(self, sql: str, parameters: Mapping[str, Any] | None = None) -> list[dict[str, Any]]:
         """Run an SQL query without limits, and return its rows. This is for use at startup and in commands."""
         try:
-            result = self._control.query(sql, dict(parameters or {}), dict(self.span_key.settings_for(sql)))
+            result = self._control.query(sql, dict(parameters or {}))
         except ClickHouseError as error:
             raise query_error(error) from error
         return list(result.named_results())
@@ -263,9 +238,7 @@ class Store:
             self.layout,
             gate=gate,
             write_gate=self._write_gate,
-            span_source=self._span_source,
             spare_space=lambda: self.spare_space,
-            span_key=lambda: self.span_key,
             on_damage=lambda parts: self.damage.suspects.update(parts),
             has_cold_storage=lambda: bool(self.cold_disks),
             fit_settings=self.fit_settings,
@@ -283,7 +256,7 @@ class Store:
                 settings = {
                     **LOAD_SETTINGS,
                     **(SPAN_LOAD_SETTINGS if signal is TRACES else {}),
-                    "log_comment": inserter,
+                    "log_comment": LOG_COMMENT + inserter,
                 }
                 settings |= shard.insert_settings if self.layout.is_cluster else {}
                 self._loaders[signal, inserter, shard] = self._engine.client(settings)
@@ -297,14 +270,11 @@ def open_store(config: StoreConfig, *, create_database: bool = False, for_repair
     """Connect to the database. Raises StoreUnavailable if a retry may succeed, otherwise StoreError.
 
     create_database: whether to create a missing database on a server. Query services may lack the privilege to do so.
-        In the embedded engine, this also permits the change of the spans' key, which must precede its start.
     for_repair: whether to open an embedded engine whose users or tokens are damaged.
     """
     if isinstance(config.engine, EmbeddedConfig):
         inspection = Inspection(config.engine.path)
         embedded = EmbeddedEngine(config.engine)
-        if create_database:
-            stabilize_definition(config.engine.path)
         store = Store(embedded, config, inspection)
         try:
             inspection.find_damage(store.damage, store.rows, store.command)

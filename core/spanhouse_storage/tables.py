@@ -131,6 +131,7 @@ TABLES = {
     "database_names": Entry(_EVERYWHERE, Ttl("toDateTime(day, 'UTC')", "days"), History()),
     "service_addresses": Entry(_EVERYWHERE, Ttl("toDateTime(day, 'UTC')", "days"), History()),
     "service_claims": Entry(_EVERYWHERE, Ttl("renewed", "days"), History()),
+    "recounts": Entry(_EVERYWHERE, None, History(measure="uniqExact(tenant)")),
     "red_1m": Entry(_DERIVED, Ttl("minute", "minutes"), History("minute", measure="sum(spans)")),
     "red_1h": Entry(_DERIVED, Ttl("hour", "hours"), History("hour", measure="sum(spans)")),
     "red_1d": Entry(_DERIVED, Ttl("day", "days"), History("day", measure="sum(spans)")),
@@ -139,9 +140,6 @@ TABLES = {
     "service_edges_1d": Entry(_EVERYWHERE, Ttl("day", "days"), History("day", insert="version")),
     "resource_edges_1m": Entry(_EVERYWHERE, Ttl("minute", "spans"), History("minute")),
     "resource_requests_1m": Entry(_EVERYWHERE, Ttl("minute", "spans"), History("minute")),
-    "edge_minutes": Entry(_EVERYWHERE, Ttl("minute", "minutes", _VERSION_MARGIN), History("minute")),
-    "edge_hours": Entry(_EVERYWHERE, Ttl("hour", "hours", _VERSION_MARGIN), History("hour")),
-    "edge_days": Entry(_EVERYWHERE, Ttl("day", "days", _VERSION_MARGIN), History("day")),
     "metric_numbers": Entry(_SERIES, Ttl("toDateTime(ts)", "points"), History("ts")),
     "metric_histograms": Entry(_SERIES, Ttl("toDateTime(ts)", "points"), History("ts")),
     "metric_exponential_histograms": Entry(_SERIES, Ttl("toDateTime(ts)", "points"), History("ts")),
@@ -163,9 +161,6 @@ TABLES = {
         Ttl("minute", "spans"),
         History("minute", measure="uniqExact(tenant, minute, start_minute)", to_every_shard=True),
     ),
-    "displaced_spans": Entry(_DERIVED, Ttl("minute", "spans"), History("minute")),
-    "spans": Entry(_TRACE, Ttl("toDateTime(ts)", "spans"), History("ts", RECENT_SPANS)),
-    "call_halves": Entry(_TRACE, Ttl("minute", "spans"), History("minute", RECENT_SPANS, announces=True)),
     "spans_v2": Entry(_TRACE, Ttl("toDateTime(ts)", "spans"), History("ts", RECENT_SPANS, insert="arrived")),
     "arrivals": Entry(
         _DERIVED, Ttl("minute", "spans"), History("minute", RECENT_SPANS, insert="arrived", announces=True)
@@ -188,18 +183,14 @@ TABLES = {
     "important_traces": Entry(_TRACE, Ttl("toDateTime(ts)", "important"), History("ts", recent=0)),
     "important_progress": Entry(_EVERYWHERE, Ttl("minute", "spans", _VERSION_MARGIN), History("minute", recent=0)),
     # These store no rows. A materialized view needs no entry if it runs on the shards.
-    "all_spans": Entry(_TRACE),
+    "all_spans": Entry(_DERIVED),
     "database_names_mv": Entry(_EVERYWHERE),
     **dict.fromkeys(("edge_versions_1m", "edge_versions_1h", "edge_versions_1d"), Entry(_EVERYWHERE)),
-    **dict.fromkeys(("otlp_traces_in", "otlp_metrics_in", "metrics_in", "otlp_logs_in", "logs_in"), Entry(_DERIVED)),
-    **dict.fromkeys(("log_bodies_in", "log_lines_in", "log_members_in"), Entry(_DERIVED)),
     **dict.fromkeys(("otel_traces", "otel_traces_trace_id_ts", "otel_metrics_series"), Entry(_DERIVED)),
     **dict.fromkeys(("otel_metrics_gauge", "otel_metrics_sum", "otel_metrics_summary"), Entry(_DERIVED)),
     **dict.fromkeys(("otel_metrics_histogram", "otel_metrics_exponential_histogram"), Entry(_DERIVED)),
 }
 
-SPANS_COPY = "spans_v2_copy"
-"""A table that exists only while `span_repair` repairs the spans of a server."""
 
 PLACEMENTS = {name: entry.placement for name, entry in TABLES.items()}
 TTLS = {name: entry.ttl for name, entry in TABLES.items() if entry.ttl}
@@ -233,7 +224,7 @@ DELETIONS = {
     ),
     Deletion.QUOTES: ("alert_changes",),
     # In the order of deletion. Copies and rollups come after their sources, from which they could be created again.
-    Deletion.SPANS: ("spans", "spans_v2", "important_spans"),
+    Deletion.SPANS: ("spans_v2", "important_spans"),
     Deletion.LOGS: ("logs", "important_logs"),
     Deletion.POINTS: _METRIC_TYPES,
     Deletion.SERIES: (
@@ -241,16 +232,14 @@ DELETIONS = {
         *(f"{table}_{tier}" for table in _METRIC_TYPES for tier in ("5m", "1h", "1d")),
         "metric_series",
     ),
-    Deletion.REFERENCES: (
-        *("trace_index", "call_halves", "arrivals", "resources", "log_resources", "attribute_keys", "log_words"),
-    ),
+    Deletion.REFERENCES: (*("trace_index", "arrivals", "resources", "log_resources", "attribute_keys", "log_words"),),
     Deletion.NAMES: (
         *("red_1m", "red_1h", "red_1d", "service_edges_1m", "service_edges_1h", "service_edges_1d"),
         *("database_names", "service_addresses", "service_claims", "metric_identities", "log_counts_1m", "rejects"),
     ),
     Deletion.SHORTCUTS: ("resource_edges_1m", "resource_requests_1m", "edge_tasks"),
     Deletion.COUNTS: (
-        *("edge_minutes", "edge_hours", "edge_days", "long_spans", "displaced_spans", "log_arrivals"),
+        *("recounts", "long_spans", "log_arrivals"),
         *("metric_limits", "metric_refused", "metric_arrivals", "metric_rolled"),
         *("important_traces", "important_progress"),
     ),

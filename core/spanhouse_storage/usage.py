@@ -8,7 +8,7 @@ from spanhouse_runtime.units import DAY_S, MINUTE_S
 
 from spanhouse_storage.cluster.sizes import partitions_sql
 from spanhouse_storage.pool import QueryPool
-from spanhouse_storage.tables import HISTORY, SPANS_COPY, TTLS
+from spanhouse_storage.tables import HISTORY, TTLS
 
 KINDS = ("spans", "logs", "important", "metrics", "rollups", "other")
 
@@ -61,8 +61,7 @@ def kind_of(table: str) -> str:
 
 async def read_partitions(pool: QueryPool, cold_disks: Sequence[str] = ()) -> list[Partition]:
     rows = (await pool.rows(partitions_sql(pool.layout, cold_disks))).rows
-    # `max_data_size` must not delete spans to make room for their temporary copy.
-    partitions = [Partition(**row) for row in rows if row["table"] != SPANS_COPY]
+    partitions = [Partition(**row) for row in rows]
     # The index of words has only hours, which begin before its oldest record.
     return [replace(partition, oldest=0) if partition.table == "log_words" else partition for partition in partitions]
 

@@ -1,4 +1,9 @@
-"""The versions of ClickHouse that Spanhouse works with."""
+"""The version of the schema, and the versions of ClickHouse that Spanhouse works with."""
+
+SCHEMA_VERSION = 43
+"""The number of the last migration."""
+LOG_COMMENT, LOG_COMMENT_PATTERN = f"spanhouse-{SCHEMA_VERSION}-", "^spanhouse-([0-9]+)-"
+"""How the setting `log_comment` of statements begins. After an upgrade, tables refuse the inserts of other versions."""
 
 NEWEST_TESTED = (26, 12)
 """The version of chdb-core in pyproject.toml."""

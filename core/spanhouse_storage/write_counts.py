@@ -18,23 +18,7 @@ _PREFIX_LENGTH = 256
 # Minutes that are 45 days apart share a count, which only causes needless reads.
 _COUNTED_MINUTES = 1 << 16
 
-VIEW_TARGETS = {
-    "otlp_traces_in": ("spans", "resources", "rejects"),
-    "spans": ("trace_index", "red_1m", "call_halves", "attribute_keys", "long_spans", "displaced_spans"),
-    "red_1m": ("red_1h",),
-    "red_1h": ("red_1d",),
-    "service_edges_1m": ("database_names",),
-    "otlp_metrics_in": ("metrics_in", "resources"),
-    "metrics_in": (
-        *("metric_numbers", "metric_histograms", "metric_exponential_histograms", "metric_summaries"),
-        *("metric_series", "metric_arrivals", "metric_refused"),
-    ),
-    "otlp_logs_in": ("log_bodies_in", "log_resources"),
-    "log_bodies_in": ("log_lines_in",),
-    "log_lines_in": ("log_members_in",),
-    "log_members_in": ("logs_in",),
-    "logs_in": ("logs", "log_arrivals", "log_counts_1m", "attribute_keys"),
-}
+VIEW_TARGETS = {"red_1m": ("red_1h",), "red_1h": ("red_1d",), "service_edges_1m": ("database_names",)}
 """The tables that materialized views fill from the inserts into a table."""
 
 

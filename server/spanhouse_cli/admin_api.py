@@ -137,11 +137,8 @@ def _open_store(settings: Settings, stack: ExitStack, *, may_create: bool) -> St
 
     store = stack.enter_context(closing(open_store(store_config(settings))))
     if not (settings.embedded and may_create):
-        check_schema(store, or_newer=True)
-    elif migrations := migrate(store):
-        if migrations[0].version == 1:
-            advice = "If Spanhouse uses another one, repeat this command with its --data-dir, --store or --config."
-            click.echo(f"Created a new database in {settings.data_dir}. {advice}", err=True)
-        else:
-            click.echo(f"Updated the database schema in {settings.data_dir}.", err=True)
+        check_schema(store, checks_views=False)
+    elif not migrate(store, report=lambda line: click.echo(f"{settings.data_dir}: {line}", err=True)):
+        advice = "If Spanhouse uses another one, repeat this command with its --data-dir, --store or --config."
+        click.echo(f"Created a new database in {settings.data_dir}. {advice}", err=True)
     return store

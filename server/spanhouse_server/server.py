@@ -72,7 +72,6 @@ from spanhouse_server.process_tuning import freeze_imports, raise_file_limit, sw
 from spanhouse_server.promotion import create_move, run_move, settings_at_start
 from spanhouse_server.reloaded_files import ReloadedFiles
 from spanhouse_server.shutdown import Shutdown, shutdown_on_signals
-from spanhouse_server.span_repair import SpanRepair
 from spanhouse_server.start_checks import check_start
 
 if TYPE_CHECKING:
@@ -137,7 +136,6 @@ class Server:
     _access: AccessControl
     _monitors: MonitorService
     _leader: Leader
-    _span_repair: SpanRepair
     _collector: Collector | None = None
     _saved_rules: SavedRules | None = None
     _alerting: Alerting | None = None
@@ -248,8 +246,6 @@ class Server:
             await asyncio.to_thread(store_setup.prepare_for_inserts, store, self._settings, self._stack)
         else:
             await asyncio.to_thread(check_schema, store)
-        self._span_repair = SpanRepair(store, self._registry, self._tasks, collects=self._role.collects)
-        await self._span_repair.examine_at_start()
         await store_setup.prepare_secrets(store, self._settings, self._tasks, collects=self._role.collects)
         await store_setup.follow_size_limit(store, self._settings, self._tasks, collects=self._role.collects)
         store_setup.follow_clock(store, self._settings, self._tasks, self._roll_up_old_data)
@@ -316,8 +312,6 @@ class Server:
             raise ServerError(str(error)) from error
         self._collector = collector
         run_move(move, collector, self._stack)
-        # A leader of version 0.5.0 would count the copy of the spans, and delete old ones to stay within the limit.
-        self._span_repair.start(may_copy=lambda: collector.is_leading or not settings.max_data_size)
         self._addresses["otlp_grpc"] = Addresses(map(parse_address, collector.grpc_addresses))
         for option in ("otlp_http", "zipkin"):
             if option in self._listeners:

@@ -13,7 +13,6 @@ from spanhouse_runtime.clock_steps import ClockWatch, warn_of_setback
 from spanhouse_runtime.periodic import Job
 from spanhouse_storage import (
     DataDirectory,
-    Migration,
     QueryTimeout,
     Retention,
     Store,
@@ -33,6 +32,7 @@ from spanhouse_storage.secret_keys import UnreadableSecret
 from spanhouse_storage.size_limit.cutoffs import correct_cutoff, load_cutoff
 from spanhouse_storage.size_limit.part_settings import reset_parts
 from spanhouse_storage.stored_secrets import StoredSecrets
+from spanhouse_storage.versions import SCHEMA_VERSION
 
 from spanhouse_server.component_config import retention, store_config
 from spanhouse_server.configuration.settings import Settings
@@ -96,13 +96,10 @@ def prepare_for_inserts(store: Store, settings: Settings, stack: AsyncExitStack)
         _begin_retention(store, retention(settings), stack)
         return
     end_hold_if_full(store, _min_free_bytes(settings))
-    migrations = _migrate(store, retention(settings))
-    if migrations and migrations[0].version == 1:
-        logger.info("created the database schema (version %d)", migrations[-1].version)
+    if not _migrate(store, retention(settings)):
+        logger.info("created the database schema (version %d)", SCHEMA_VERSION)
         apply_retention(store, retention(settings))
         return
-    for migration in migrations:
-        logger.info("applied migration %d (%s)", migration.version, migration.name)
     if not (store.expiry_hold and store.expiry_hold.is_active()):  # otherwise `follow_clock` does it later
         _begin_retention(store, retention(settings), stack)
 
@@ -171,7 +168,7 @@ async def follow_size_limit(store: Store, settings: Settings, tasks: BackgroundT
         await Job("undo the table settings of max_data_size", lambda: reset_parts(store)).attempt()
 
 
-def _migrate(store: Store, limits: Retention) -> list[Migration]:
+def _migrate(store: Store, limits: Retention) -> int:
     try:
         return migrate(store, retention=limits)
     except DiskFull:

@@ -9,8 +9,6 @@ import tarfile
 import tomllib
 from pathlib import Path
 
-from spanhouse_storage import native
-
 from tests.support.programs import require_program, skip_or_fail
 
 ROOT = Path(__file__).parents[2]
@@ -21,6 +19,16 @@ FOURTH_COMMIT = "94147316ad9bca4e948514b77742b96f30486dab"
 FIFTH_COMMIT = "5be426ae1e486a368a9a3290bcf1bafe5338b838"  # has the same product as the release commit b60eb45e
 SIXTH_COMMIT = "0ec608641727b73fe7d6ab21d965277acc5c6954"
 SEVENTH_COMMIT = "f1cc60581b8103a9b34b35ad1a6bdebe7ce36bd7"
+RELEASES = {
+    5: FIRST_COMMIT,
+    18: SECOND_COMMIT,
+    27: THIRD_COMMIT,
+    33: FOURTH_COMMIT,
+    35: FIFTH_COMMIT,
+    39: SIXTH_COMMIT,
+    42: SEVENTH_COMMIT,
+}
+"""The commits by the version of their schema."""
 
 
 def extract_earlier_source(directory: Path, commit: str = FIRST_COMMIT) -> str:
@@ -68,7 +76,7 @@ def build_earlier_native(directory: Path, cache: Path, *, is_optimized: bool = F
 def provide_earlier_native(directory: Path, commit: str, cache: Path) -> None:
     """Let the source of a commit use its native module: the installed one if that has the same source."""
     has_same_source = _run_git("diff", "--quiet", commit, "--", "native", ":!native/README.md").returncode == 0
-    if has_same_source and native.is_available():
+    if has_same_source:
         (directory / "installed/spanhouse_native.py").unlink()
     else:
         build_earlier_native(directory, cache)

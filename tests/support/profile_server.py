@@ -35,9 +35,11 @@ def fixed(**values: object) -> str:
 class ProfileServer:
     """A context manager that runs the server, and kills it at the end. profiles: their XML by the name of the user."""
 
-    def __init__(self, directory: Path, **profiles: str) -> None:
+    def __init__(self, directory: Path, has_schema: bool = True, **profiles: str) -> None:
         self._directory = directory
-        copy_schema(directory / "data")
+        directory.mkdir(parents=True, exist_ok=True)
+        if has_schema:
+            copy_schema(directory / "data")
         http, tcp = free_ports(2)
         self.url = f"http://127.0.0.1:{http}"
         profiles = {"default": elements(**NO_COMPILATION), **profiles}

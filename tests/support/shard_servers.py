@@ -8,28 +8,26 @@ DELETE, only reaches the first shard.
 from __future__ import annotations
 
 import os
-import re
 import shutil
 import subprocess
 import sys
-from collections.abc import Iterator
-from contextlib import ExitStack, closing, contextmanager, suppress
+from contextlib import AbstractContextManager, closing, suppress
 from pathlib import Path
-from unittest import mock
 
 import httpx2
-from spanhouse_storage import ServerConfig, Store, StoreConfig, migrate, migrations, open_store
-from spanhouse_storage.tables import PLACEMENTS, Placement
+from spanhouse_storage import ServerConfig, Store, StoreConfig, migrate, open_store
+from spanhouse_storage.migrations.former_tables import ALL_PLACEMENTS
+from spanhouse_storage.tables import Placement
 
 from tests.support.engine_settings import NO_COMPILATION, SERVER_ZONE
 from tests.support.polling import eventually
 from tests.support.ports import free_ports
+from tests.support.replicating import replicating
 from tests.support.schema import cached_schema
 
 DATABASE, SHARD_DATABASE = "spanhouse", "spanhouse_shard"
 
 _REPOSITORY = Path(__file__).parents[2]
-_REPLICATED = re.compile(r"Replicated(\w*MergeTree)\('[^']*', '[^']*'(, )?")
 _CONFIG = """<clickhouse>
 <listen_host>127.0.0.1</listen_host><tcp_port>{tcp}</tcp_port><http_port>{http}</http_port>
 <max_server_memory_usage>2147483648</max_server_memory_usage>
@@ -54,11 +52,11 @@ SELECT database || '.' || name FROM system.tables WHERE database LIKE '{DATABASE
 class ShardServers:
     """A context manager that runs the servers, and creates the schema. used: shards that get data, by default all.
 
-    version: the last migration, by default the newest.
+    source: the PYTHONPATH of an earlier release, which then creates the schema.
     """
 
-    def __init__(self, directory: Path, count: int = 2, used: int | None = None, version: int | None = None) -> None:
-        self._version = version
+    def __init__(self, directory: Path, count: int = 2, used: int | None = None, source: str = "") -> None:
+        self._source = source
         ports = free_ports(2 * count)
         self.numbers = range(count)
         self._directories = [directory / f"shard-{number + 1}" for number in self.numbers]
@@ -72,8 +70,10 @@ class ShardServers:
 
     def __enter__(self) -> ShardServers:
         try:
-            name = f"{self._used}-of-{len(self.numbers)}-shards" + (f"-{self._version}" if self._version else "")
-            schema = cached_schema(name, self._create_schema)
+            if self._source:
+                self._create_schema(schema := self._directories[0].with_name("schema"))
+            else:
+                schema = cached_schema(f"{self._used}-of-{len(self.numbers)}-shards", self._create_schema)
             for number in self.numbers:
                 shutil.copytree(schema, self._directories[number] / "data", symlinks=True)
                 self.start(number)
@@ -134,21 +134,9 @@ class ShardServers:
         assert response.is_success, response.text
         return [line.split("\t") for line in response.text.splitlines()]
 
-    @contextmanager
-    def replicating_schema(self) -> Iterator[None]:
-        """Let the statements of migrations in this process reach all servers, as in a `Replicated` database."""
-        change_schema = migrations.change_schema
-
-        def change_all(store: Store, statement: str) -> None:
-            statement = _REPLICATED.sub(r"\1(", statement)
-            change_schema(store, statement)
-            for other in others:
-                change_schema(other, statement)
-
-        with ExitStack() as stack, mock.patch.object(migrations, "change_schema", change_all):
-            configs = [StoreConfig(engine=self.config_of(number)) for number in self.numbers[1:]]
-            others = [stack.enter_context(closing(open_store(config))) for config in configs]
-            yield
+    def replicating_schema(self) -> AbstractContextManager[None]:
+        """Let the changes of tables in this process reach all servers, as in a `Replicated` database."""
+        return replicating([self.config_of(number).url for number in self.numbers[1:]])
 
     def reset(self) -> None:
         """Start the servers that were killed, and delete all data and any retention, but not the schema."""
@@ -170,16 +158,19 @@ class ShardServers:
         self.query(0, f"CREATE DATABASE {SHARD_DATABASE}")
         self.query(0, f"CREATE TABLE {DATABASE}.shards (since DateTime('UTC'), names Array(String)) ORDER BY since")
         self.query(0, f"INSERT INTO {DATABASE}.shards SELECT 0, {names}")
-        with self.open() as store:
-            command = store.command
-            store.command = lambda sql, *values: command(_REPLICATED.sub(r"\1(", sql), *values)
-            migrate(store, migrations.known_migrations()[: self._version] if self._version else None)
+        if self._source:
+            command = [sys.executable, "-m", "tests.support.replicating", "migrate", *self.flags]
+            environment = os.environ | {"PYTHONPATH": self._source}
+            subprocess.run(command, cwd=_REPOSITORY, env=environment, check=True, capture_output=True)
+        else:
+            with replicating([]), self.open() as store:
+                migrate(store)
         self.kill(0)
         shutil.move(self._directories[0] / "data", target)
 
     def _read_shared_tables_from_first(self, number: int) -> None:
         tables = f"SELECT name FROM system.tables WHERE database = '{DATABASE}' AND engine LIKE '%MergeTree'"
         for (table,) in self.query(number, tables):
-            assert PLACEMENTS[table] is Placement.EVERYWHERE
+            assert ALL_PLACEMENTS[table] is Placement.EVERYWHERE
             name = f"{DATABASE}.{table}"
             self.query(number, f"REPLACE TABLE {name} AS {name} ENGINE = Distributed(first, {DATABASE}, {table})")

@@ -87,7 +87,6 @@ DESCRIPTIONS: Mapping[str, Description] = {
     "SpanhouseMetricRollupLags": Description("Rollup of metrics is late", "Lag", "s"),
     "SpanhouseTooManyParts": Description("Table has too many parts", "Parts in a partition", ""),
     "SpanhouseDataDamaged": Description("Stored data is damaged", "Parts of a table cannot be read or are missing"),
-    "SpanhouseRepairBlocked": Description("Stored spans need a repair", "It lacks disk space or a privilege"),
     "SpanhousePartsReplaced": Description("Damaged parts were replaced", "Other parts have their rows"),
     "SpanhouseReplicaDown": Description("Replica is down", "A ClickHouse server does not respond"),
     "SpanhouseShardDown": Description("Shard is down", "No replica of a shard responds"),

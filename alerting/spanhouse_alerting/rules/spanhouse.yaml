@@ -226,16 +226,6 @@ groups:
     annotations:
       summary: The table {{ $labels.table }} has damaged parts, but lost no rows
       description: Other parts have their rows. Check the disk, and remove them with `spanhouse verify --discard`.
-  - alert: SpanhouseRepairBlocked
-    expr: max by (instance, remedy) (spanhouse_span_repair_blocked) > 0
-    for: 15m
-    labels:
-      severity: warning
-    annotations:
-      summary: The spans of an earlier version cannot be repaired
-      description: >-
-        Until they are, their format depends on the version of ClickHouse. To continue, {{ $labels.remedy }}.
-        `spanhouse verify` shows the details.
 
 # Each collector reports all servers of a cluster, so these rules leave out `instance`.
 - name: spanhouse-cluster

@@ -55,10 +55,6 @@ class DeduplicationWindow:
         """Return whether an insert of a segment was attempted."""
         return segment.token in self._attempts or segment.token in self._stored_tokens
 
-    def was_attempted_before_start(self, segment: Segment) -> bool:
-        """Return whether an earlier process attempted to insert a segment."""
-        return self.has_record(segment) and segment.token not in self._attempt_times
-
     def seconds_since_attempt(self, segment: Segment) -> float:
         """Return the time since the first insert of a segment began, or its age if an earlier process began it."""
         if segment.token in self._attempt_times:

@@ -5,27 +5,26 @@ import errno
 import logging
 import random
 import time
-import uuid
 from collections.abc import Callable
 
 from anyio import CapacityLimiter, to_thread
-from spanhouse_storage import Store, StoreError, native
+from spanhouse_storage import Store, StoreError
 from spanhouse_storage.errors import ShardUnavailable
 from spanhouse_storage.frame import read_segment
 from spanhouse_storage.lost_parts import insert_and_compare, may_have_lost_parts
+from spanhouse_storage.stored_blocks import was_upgraded_within
 
 from spanhouse_collector.exporter.deduplication_window import MAX_SAFE_SEGMENTS, DeduplicationWindow
-from spanhouse_collector.exporter.fallback import count_block_items, count_stored_items, insert_other_tables
 from spanhouse_collector.exporter.isolation import FaultIsolation
-from spanhouse_collector.exporter.partial_inserts import have_view_tokens_changed, is_partly_stored, may_have_forgotten
+from spanhouse_collector.exporter.partial_inserts import may_have_forgotten
 from spanhouse_collector.exporter.series_limits import RefusedPoints
 from spanhouse_collector.exporter.shard_inserts import ShardInserts
 from spanhouse_collector.internal_telemetry.metrics import SignalMetrics
 from spanhouse_collector.internal_telemetry.slow_spans import trace_if_slow
 from spanhouse_collector.quarantine import Quarantine
-from spanhouse_collector.signals import OtlpSignal
+from spanhouse_collector.signals import TRACES, OtlpSignal
 from spanhouse_collector.write_ahead_log import Segment, WriteAheadLog
-from spanhouse_collector.write_ahead_log.replacement import rename_for_shards, rename_for_views
+from spanhouse_collector.write_ahead_log.replacement import rename_for_shards
 from spanhouse_collector.write_ahead_log.segment import SegmentShards, find_read_error
 
 logger = logging.getLogger(__name__)
@@ -131,17 +130,15 @@ class Exporter:
         return []
 
     def _route(self, segment: Segment) -> _Replacements:
-        """Take the insert path that fits the segment, the store and the installation."""
-        if self._store.layout.is_cluster and native.is_available() and not segment.uses_views:
+        """Take the insert path that fits the segment and the store."""
+        if self._store.layout.is_cluster:
             if segment.shards is None:
                 total = len(self._store.shards.current())
                 return [rename_for_shards(segment, SegmentShards(total, frozenset(range(total))))]
             return self._attempt(segment, self._insert_into_shards)
-        if segment.uses_views or self._signal.is_idempotent or native.is_available():
-            seconds = self._window.seconds_since_attempt(segment)
-            was_interrupted = seconds > 0 and may_have_lost_parts(self._store, seconds)
-            return self._attempt(segment, self._insert_after_restart if was_interrupted else self._insert_whole)
-        return self._attempt(segment, self._insert_without_native)
+        seconds = self._window.seconds_since_attempt(segment)
+        was_interrupted = seconds > 0 and may_have_lost_parts(self._store, seconds)
+        return self._attempt(segment, self._insert_after_restart if was_interrupted else self._insert_whole)
 
     def _attempt(self, segment: Segment, insert: Callable[[Segment], _Replacements]) -> _Replacements:
         """Record an attempt and run it, unless ClickHouse could store a part of the segment twice."""
@@ -152,6 +149,10 @@ class Exporter:
                 self._metrics.count_segment("forgotten")
                 return []
             self._window.record_attempt(segment)  # nothing is stored, so this counts as the first
+        elif self._may_be_moved(segment) and self._isolation.quarantine_if_moved(segment):
+            self._window.discard(segment)
+            self._metrics.count_segment("forgotten")
+            return []
         attributes: dict[str, str | int] = {"spanhouse.segment": segment.token, "spanhouse.bytes": segment.size}
         with trace_if_slow("load segment", attributes, is_failing=self.error is not None):
             return insert(segment)
@@ -161,9 +162,6 @@ class Exporter:
         stored_since = self._window.record_attempt(segment)
         if self._shards.has_begun(segment) or self._signal.is_idempotent:
             return False
-        resumes_views = segment.uses_views and self._window.was_attempted_before_start(segment)
-        if resumes_views and have_view_tokens_changed(self._signal, self._store, segment.age):
-            return True
         age, shards = self._window.seconds_since_attempt(segment), segment.shards.missing if segment.shards else None
         try:
             return stored_since >= MAX_SAFE_SEGMENTS or may_have_forgotten(self._signal, self._store, age, shards)
@@ -172,26 +170,23 @@ class Exporter:
                 raise
             return False  # the insert into that shard checks it again
 
-    def _insert_whole(self, segment: Segment) -> None:
-        signal, age = self._signal.storage_signal, self._window.seconds_since_attempt(segment)
-        self._store.insert_segment(segment.path, segment.token, signal, use_views=segment.uses_views, age=age)
+    def _may_be_moved(self, segment: Segment) -> bool:
+        """Return whether a migration has run since the first attempt to insert a segment of spans."""
+        if self._signal is not TRACES or self._shards.has_begun(segment):
+            return False
+        return was_upgraded_within(self._store.rows, self._window.seconds_since_attempt(segment))
 
-    def _insert_after_restart(self, segment: Segment) -> _Replacements:
+    def _insert_whole(self, segment: Segment) -> None:
+        age = self._window.seconds_since_attempt(segment)
+        self._store.insert_segment(segment.path, segment.token, self._signal.storage_signal, age=age)
+
+    def _insert_after_restart(self, segment: Segment) -> None:
         """Repeat an insert on a server that has restarted since, and may ignore parts that it has never stored."""
-        signal = self._signal.storage_signal
-        data, frames, _ = read_segment(segment.path)
-        if frames and native.is_available() and not segment.uses_views:
-            insert_and_compare(self._store, segment.path, segment.token, signal, frames[0].received_at)
-        elif self._signal.is_idempotent:
-            self._store.insert_segment(segment.path, uuid.uuid4().hex, signal, use_views=True)
-        else:
-            self._insert_whole(segment)
-            # The views cannot fill one table without the others.
-            if segment.items and not is_partly_stored(self._signal, self._store, data, frames, None):
-                self._isolation.quarantine_partial(segment, frames, "partly lost by a crash of ClickHouse")
-                self._window.discard(segment)
-                return []
-        return None
+        _, frames, _ = read_segment(segment.path)
+        if not frames:
+            return self._insert_whole(segment)
+        signal, arrived = self._signal.storage_signal, frames[0].received_at
+        return insert_and_compare(self._store, segment.path, segment.token, signal, arrived)
 
     def _insert_into_shards(self, segment: Segment) -> _Replacements:
         """Store a segment on the shards that are ready. If others lack it, return the segment to insert instead."""
@@ -206,21 +201,6 @@ class Exporter:
         else:  # no shard has a part of it
             self._window.discard(segment)
         return [segment]
-
-    def _insert_without_native(self, segment: Segment) -> _Replacements:
-        """Store spans or logs that were logged for spanhouse-native, or return the segments to insert instead."""
-        data, frames, _ = read_segment(segment.path)
-        stored_items = count_stored_items(self._signal, self._store, frames) if frames else 0
-        if not stored_items:
-            replacements = [rename_for_views(segment)]
-        elif stored_items < count_block_items(self._signal, data, frames):  # each day of a block is stored separately
-            self._isolation.quarantine_partial(segment, frames, "partly stored by spanhouse-native, which is missing")
-            replacements = []
-        else:
-            insert_other_tables(self._signal, self._store, segment.token, data, frames)
-            return None
-        self._window.discard(segment)
-        return replacements
 
     def _record_success(self, segment: Segment, seconds: float, age: float) -> None:
         self._metrics.load_seconds.observe(seconds)

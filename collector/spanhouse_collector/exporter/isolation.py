@@ -10,7 +10,7 @@ from spanhouse_storage.errors import is_out_of_memory
 from spanhouse_storage.frame import Frame, read_segment
 
 from spanhouse_collector.exporter.canonical import canonicalize_frame
-from spanhouse_collector.exporter.partial_inserts import is_partly_stored
+from spanhouse_collector.exporter.partial_inserts import are_spans_stored, is_partly_stored
 from spanhouse_collector.quarantine import Quarantine, QuarantineKind
 from spanhouse_collector.signals import OtlpSignal
 from spanhouse_collector.write_ahead_log import Segment
@@ -91,21 +91,32 @@ class FaultIsolation:
         Used if the first insert was so long ago that ClickHouse may no longer recognize the segment, and would store it
         twice. Raises StoreError.
         """
-        data, frames, _ = read_segment(segment.path)
-        if not self._is_stored(segment, data, frames):
+        _, frames, _ = read_segment(segment.path)
+        if not self._is_stored(segment, frames):
             return False
-        reason = "partly stored before an upgrade, or before so many other segments that ClickHouse may store it again"
-        self.quarantine_partial(segment, frames, reason)
+        reason = "partly stored before so many other segments that ClickHouse may store it again"
+        self._quarantine_partial(segment, frames, reason)
         return True
 
-    def quarantine_partial(self, segment: Segment, frames: Sequence[Frame], reason: str) -> None:
+    def quarantine_if_moved(self, segment: Segment) -> bool:
+        """Move a WAL segment to quarantine if a migration has stored its spans, and return whether this was done.
+
+        Such spans do not name their segment, so nothing tells which of its other rows are stored. Raises StoreError.
+        """
+        data, frames, _ = read_segment(segment.path)
+        if self._is_stored(segment, frames) or not are_spans_stored(self._store, data, frames):
+            return False
+        self._quarantine_partial(segment, frames, "partly or fully stored before an upgrade")
+        return True
+
+    def _quarantine_partial(self, segment: Segment, frames: Sequence[Frame], reason: str) -> None:
         """Move a partly stored WAL segment to quarantine, because another insert could store items twice."""
         logger.error("segment %s: %s, moving it to quarantine", segment.path.name, reason)
         self._move_to_quarantine(segment, Counter(frame.tenant for frame in frames), QuarantineKind.PARTIAL, reason)
 
-    def _is_stored(self, segment: Segment, data: memoryview, frames: Sequence[Frame]) -> bool:
+    def _is_stored(self, segment: Segment, frames: Sequence[Frame]) -> bool:
         shards = segment.shards.missing if segment.shards else None
-        return is_partly_stored(self._signal, self._store, data, frames, shards)
+        return is_partly_stored(self._signal, self._store, frames, shards)
 
     def _replace_too_large(self, segment: Segment, error: RequestTooLarge) -> list[Segment]:
         is_data_at_fault = self._consecutive_refusals < _MAX_CONSECUTIVE_REFUSALS
@@ -121,7 +132,7 @@ class FaultIsolation:
         """Rewrite a segment in canonical form, unless nothing changes or it is damaged or partly stored."""
         data, frames, damage = read_segment(segment.path)
         canonical_frames = [canonicalize_frame(self._signal, data, frame) for frame in frames]
-        if not any(canonical_frames) or damage or self._is_stored(segment, data, frames):
+        if not any(canonical_frames) or damage or self._is_stored(segment, frames):
             return None
         logger.info("segment %s: refused by ClickHouse, retrying in canonical form", segment.path.name)
         pairs = zip(canonical_frames, frames, strict=True)
@@ -130,7 +141,7 @@ class FaultIsolation:
     def _split_or_quarantine(self, segment: Segment, error: StoreError, *, is_data_at_fault: bool) -> list[Segment]:
         """Split a segment, or quarantine it if it is partly stored or has only one request."""
         data, frames, damage = read_segment(segment.path)
-        is_stored = self._is_stored(segment, data, frames)
+        is_stored = self._is_stored(segment, frames)
         if (len(frames) > 1 or damage) and not is_stored:
             quarantine_damage(segment.path, data, damage, self._quarantine)
             halves = split_segment(segment, data, frames)

@@ -2,8 +2,7 @@
 
 An insert writes to several tables, one after the other. If it fails late, a retry with the same deduplication token
 continues, but with another token it would store the spans or log records again. All of a day are stored, or none.
-The column `arrived` identifies the segment of a row. The views store spans without it, so these are found by their ids.
-A single stored span proves nothing, because its sender may have sent it again in another batch.
+The column `arrived` identifies the segment of a row.
 """
 
 from collections import defaultdict
@@ -18,14 +17,14 @@ from spanhouse_storage.errors import ShardUnavailable
 from spanhouse_storage.frame import Frame
 from spanhouse_storage.span_columns import counted_time
 
-from spanhouse_collector.signals import LOGS, TRACES, OtlpSignal
+from spanhouse_collector.signals import OtlpSignal
 from spanhouse_collector.signals.signal import TRUSTED_FUTURE, TRUSTED_PAST
 from spanhouse_collector.signals.spans import has_valid_ids
 
 _MAX_FRAMES = 500
 
 _COUNT = """
-SELECT uniqExact(tenant, trace_id, span_id) AS count FROM all_spans
+SELECT uniqExact(tenant, trace_id, span_id) AS count FROM spans_v2
 WHERE tenant IN {tenants:Array(String)}
     AND ts BETWEEN fromUnixTimestamp64Nano({first:Int64}, 'UTC') AND fromUnixTimestamp64Nano({last:Int64}, 'UTC')
     AND (tenant, trace_id, span_id) IN
@@ -45,31 +44,25 @@ _SEGMENT_ITEMS = """
 SELECT count() > 0 AS is_true FROM {database:Identifier}.{items:Identifier}
 WHERE arrived = fromUnixTimestamp64Nano({arrived:Int64})
 """
-# ClickHouse derives the token for a table from all views that lead to it, and migration 30 added views for logs.
-# A store that got it together with schema 27 has never used the earlier views. `applied_at` has only whole seconds.
-_RECENT_LOG_VIEWS = """
-SELECT minIf(applied_at, version = 27) AS created, maxIf(applied_at, version = 30) AS changed FROM schema_migrations
-HAVING changed > created + 1 AND changed + 1 > now64(3) - toIntervalMillisecond({age_ms:UInt64})
-"""
 _ON_ALL_REPLICAS = """
 SELECT * FROM clusterAllReplicas({{database:String}}, view(SELECT getMacro('shard') AS shard, is_true FROM ({})))
 SETTINGS skip_unavailable_shards = 1
 """
 
 
-def is_partly_stored(
-    signal: OtlpSignal, store: Store, data: memoryview, frames: Sequence[Frame], shards: Collection[int] | None
-) -> bool:
+def is_partly_stored(signal: OtlpSignal, store: Store, frames: Sequence[Frame], shards: Collection[int] | None) -> bool:
     """Return whether another token could store items of a WAL segment twice. See `_is_true_anywhere`."""
     if signal.tables is None or not frames:
         return False
-    if signal is TRACES and shards is None:
-        return _are_spans_stored(store, data, frames)
     return _is_true_anywhere(store, _SEGMENT_ITEMS, shards, items=signal.tables.items, arrived=frames[0].received_at)
 
 
-def _are_spans_stored(store: Store, data: memoryview, frames: Sequence[Frame]) -> bool:
-    """Look for the first and last span of up to 500 requests, on the day that most of these spans belong to."""
+def are_spans_stored(store: Store, data: memoryview, frames: Sequence[Frame]) -> bool:
+    """Return whether the spans of a segment are stored under any `arrived`, which a migration may have changed.
+
+    This looks for the first and last span of up to 500 requests, on the day that most of these spans belong to. A
+    single stored span would prove nothing, because its sender may have sent it again in another batch.
+    """
     days: defaultdict[int, dict[tuple[str, str, str], int]] = defaultdict(dict)
     for frame in frames[:: len(frames) // _MAX_FRAMES + 1]:
         for span in _first_and_last_span(bytes(data[frame.body : frame.end])):
@@ -90,11 +83,6 @@ def may_have_forgotten(signal: OtlpSignal, store: Store, age: float, shards: Col
         return False
     arrivals = signal.tables.arrivals
     return _is_true_anywhere(store, _LATER_PARTS, shards, arrivals=arrivals, age=int(age) + 1, limit=_MAX_SAFE_PARTS)
-
-
-def have_view_tokens_changed(signal: OtlpSignal, store: Store, age: float) -> bool:
-    """Return whether a migration within `age` seconds gave the inserts through views other deduplication tokens."""
-    return signal is LOGS and bool(store.rows(_RECENT_LOG_VIEWS, {"age_ms": int(age * 1000)}))
 
 
 def _is_true_anywhere(store: Store, sql: str, shards: Collection[int] | None, **values: int | str) -> bool:
@@ -132,7 +120,7 @@ def _first_and_last_span(body: bytes) -> list[Span]:
 
 
 def _stored_time(frame: Frame, span: Span) -> int:
-    """Return the time at which a span counts, or its arrival if that is implausible, as the views in ClickHouse do."""
+    """Return the time at which a span counts, or its arrival if that is implausible."""
     time = counted_time(span.start_time_unix_nano, span.end_time_unix_nano, frame.received_at)
     is_trusted = frame.received_at - TRUSTED_PAST <= time <= frame.received_at + TRUSTED_FUTURE
     return time if is_trusted else frame.received_at

@@ -12,7 +12,7 @@ from pathlib import Path
 from spanhouse_runtime.durable_files import sync_directory, write_durably
 from spanhouse_storage.frame import Frame
 
-from spanhouse_collector.write_ahead_log.segment import SHARDS_MARK, VIEWS_MARK, Segment, SegmentShards
+from spanhouse_collector.write_ahead_log.segment import SHARDS_MARK, Segment, SegmentShards
 
 _HALVES = ("a", "b")
 _REWRITTEN = "r"
@@ -36,11 +36,6 @@ def rewrite_segment(segment: Segment, frames: Sequence[bytes | memoryview]) -> S
         write_durably(path, frames)
     size = sum(map(len, frames))
     return Segment(path, size, segment.items, is_rewritten=True, was_quarantined=segment.was_quarantined)
-
-
-def rename_for_views(segment: Segment) -> Segment:
-    """Record in the name of a segment that materialized views store it from now on. Raises OSError."""
-    return _rename(segment, _replacement_path(segment, VIEWS_MARK))
 
 
 def rename_for_shards(segment: Segment, shards: SegmentShards) -> Segment:

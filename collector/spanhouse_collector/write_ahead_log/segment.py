@@ -12,7 +12,6 @@ from pathlib import Path
 from typing import NamedTuple
 
 from spanhouse_runtime.durable_files import sync_directory, sync_file
-from spanhouse_storage import native
 from spanhouse_storage.frame import SEGMENT_SUFFIX
 
 _PERMANENT_READ_ERRORS = {
@@ -25,8 +24,6 @@ _PERMANENT_READ_ERRORS = {
     errno.ESTALE,
     errno.ENOENT,
 }
-_NATIVE_MARK = "n"
-VIEWS_MARK = "v"  # of the replacement of a segment that was written for spanhouse-native
 _BUFFERS_PER_WRITE = min(os.sysconf("SC_IOV_MAX"), 1024)
 SHARDS_MARK = re.compile(r"-s([0-9a-f]+)of([0-9]+)")
 
@@ -72,16 +69,6 @@ class Segment:
         return SegmentShards(total, frozenset(shard for shard in range(total) if bits >> shard & 1))
 
     @property
-    def uses_views(self) -> bool:
-        """Whether materialized views convert this file to rows, and not spanhouse-native.
-
-        The name records this, because ClickHouse only recognizes a repeated insert that takes the same way.
-        """
-        _, _, name = self.token.partition("-")
-        random_part, *replacements = name.split("-")
-        return not random_part.endswith(_NATIVE_MARK) or VIEWS_MARK in replacements
-
-    @property
     def age(self) -> float:
         """Seconds since the file was created, the maximum age of its data. 0 if its name contains no time."""
         creation_time = self.path.stem.partition("-")[0]
@@ -95,7 +82,7 @@ class Segment:
 
 def create_token() -> str:
     """Return a unique name for a new segment. Names sort by creation time."""
-    return f"{time.time_ns():020d}-{secrets.token_hex(4)}{_NATIVE_MARK if native.is_available() else ''}"
+    return f"{time.time_ns():020d}-{secrets.token_hex(4)}"
 
 
 def find_read_error(path: Path) -> OSError | None:

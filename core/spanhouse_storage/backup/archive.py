@@ -19,7 +19,7 @@ from spanhouse_runtime.durable_files import sync_directory, sync_file
 from spanhouse_storage import part_names
 from spanhouse_storage.config import MIB
 from spanhouse_storage.errors import StoreError
-from spanhouse_storage.migrations import known_migrations
+from spanhouse_storage.versions import SCHEMA_VERSION
 
 type Report = Callable[[str], None]
 type SettingRows = Mapping[str, Sequence[Mapping[str, Any]]]
@@ -53,7 +53,7 @@ class Manifest:
     """The description of a backup, which is stored in its archive.
 
     created_at: unix nanoseconds.
-    migrations: checksums by version.
+    migrations: the records of `schema_migrations`, as checksums by version.
     files: the CRC-32 of each other member.
     metadata: the directory in `engine` with the definitions of the tables; empty if the backup has only settings.
     """
@@ -102,9 +102,8 @@ class Archive:
 
         skips_damaged: whether to accept damaged files of parts. `extract` leaves them empty, which the engine notices.
         """
-        known = {str(migration.version): migration.checksum for migration in known_migrations()}
-        if not self.manifest.migrations.items() <= known.items():
-            raise BackupError(f"{self.path} has the schema of a newer or different Spanhouse; restore it with that one")
+        if not self.manifest.migrations.keys() <= set(map(str, range(SCHEMA_VERSION + 1))):
+            raise BackupError(f"{self.path} has the schema of a newer Spanhouse; restore it with that one")
         progress = _Progress("Checking", self.size, report)
         with self._reading():
             checksums = {member.filename: member.CRC for member in self._members}

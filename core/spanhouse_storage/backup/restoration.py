@@ -17,9 +17,10 @@ from spanhouse_storage.damage import checks
 from spanhouse_storage.damage.links import METADATA_LINK
 from spanhouse_storage.damage.repair import set_aside
 from spanhouse_storage.data_dir import DataDirectory
+from spanhouse_storage.migrations.former_tables import ALL_TTLS
 from spanhouse_storage.retention import cancel_changes
 from spanhouse_storage.store import Store, open_store
-from spanhouse_storage.tables import TTLS, Period
+from spanhouse_storage.tables import Period
 from spanhouse_storage.ttl_rules import LONGEST_PLAIN_PERIOD, POSTPONEMENT, TtlRules
 
 _TTL_CLAUSE = re.compile(rb"^TTL (.*)\n", re.MULTILINE)
@@ -75,7 +76,7 @@ def find_oldest_rows(store: Store) -> dict[Period, int]:
     """Return the unix seconds from which each retention period counts for its oldest row."""
     times: dict[Period, int] = {}
     for table in _expiring_tables(store):
-        ttl = TTLS[table]
+        ttl = ALL_TTLS[table]
         for row in store.rows(f"SELECT toUInt32(min({ttl.time})) AS time FROM {table} HAVING count() > 0"):  # noqa: S608
             time = row["time"] + ttl.margin
             times[ttl.period] = min(time, times.get(ttl.period, time))
@@ -96,7 +97,7 @@ def _identify(archive: Archive) -> bytes:
 
 
 def _expiring_tables(store: Store) -> list[str]:
-    return [row["table"] for row in store.rows(_WITH_ROWS) if row["table"] in TTLS]
+    return [row["table"] for row in store.rows(_WITH_ROWS) if row["table"] in ALL_TTLS]
 
 
 def _remove_ttls(metadata: Path) -> dict[str, TtlRules]:
@@ -106,7 +107,7 @@ def _remove_ttls(metadata: Path) -> dict[str, TtlRules]:
     """
     ttls = {}
     for path in metadata.glob("*.sql"):
-        if path.stem in TTLS and (clause := _TTL_CLAUSE.search(path.read_bytes())):
+        if path.stem in ALL_TTLS and (clause := _TTL_CLAUSE.search(path.read_bytes())):
             ttls[path.stem] = TtlRules.parse(clause[1].decode())
             path.write_bytes(_TTL_CLAUSE.sub(b"", path.read_bytes()))
     return ttls
@@ -115,9 +116,9 @@ def _remove_ttls(metadata: Path) -> dict[str, TtlRules]:
 def _postpone_expiry(store: Store, ttls: Mapping[str, TtlRules]) -> None:
     """Replace the expiry that each part has recorded. ClickHouse would act on it before it applies a longer one."""
     store.command("SYSTEM STOP TTL MERGES")
-    cancel_changes(store, TTLS)
+    cancel_changes(store, ALL_TTLS)
     for table, rules in ttls.items():
-        time = TTLS[table].time
+        time = ALL_TTLS[table].time
         # The period stays in the clause for a start that sets none. The sum overflows for rows that never expire.
         seconds = min(rules.seconds, LONGEST_PLAIN_PERIOD)
         expiry = f"greatest({time}, {time} + toIntervalSecond({seconds}) + {POSTPONEMENT})"

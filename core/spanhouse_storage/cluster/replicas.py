@@ -6,8 +6,9 @@ import anyio
 
 from spanhouse_storage.cluster.health import Read
 from spanhouse_storage.cluster.layout import RESPONDING_SERVERS, Layout
-from spanhouse_storage.cluster.placement import is_sharded
+from spanhouse_storage.cluster.placement import Placements, is_sharded
 from spanhouse_storage.sql import settings_clause
+from spanhouse_storage.tables import PLACEMENTS
 
 _FIRST_DELAY, _MAX_DELAY = 0.01, 1.0
 
@@ -28,9 +29,11 @@ WHERE inserts_in_queue + part_mutations_in_queue > 0
 """ + settings_clause(RESPONDING_SERVERS)  # noqa: S608 - a constant
 
 
-async def wait_for_replicas(read: Read, layout: Layout, table: str, seconds: float) -> bool:
+async def wait_for_replicas(
+    read: Read, layout: Layout, table: str, seconds: float, placements: Placements = PLACEMENTS
+) -> bool:
     """Return whether each replica that responds was up to date once within `seconds`."""
-    database = layout.shard_database if is_sharded(table) else layout.database
+    database = layout.shard_database if is_sharded(table, placements) else layout.database
     parameters = {"database": layout.database, "of": database, "table": table}
     deadline, delay = time.monotonic() + seconds, _FIRST_DELAY
     lagging = {row["replica_path"] for row in await read(_LAGGING, parameters)}

@@ -43,7 +43,7 @@ def read_replicas(node: Node) -> dict[str, bool]:
 def has_rows_to_fetch(node: Node) -> bool:
     """Return whether the shard of a server has tables, and another replica."""
     has_peer = any(shard == node.shard and replica != node.replica for shard, replica in _members(node))
-    return has_peer and bool(_table_paths(node, node.layout.shard_database, "spans"))
+    return has_peer and bool(_table_paths(node, node.layout.shard_database, "spans_v2"))
 
 
 def read_cluster_macros(node: Node) -> list[str]:

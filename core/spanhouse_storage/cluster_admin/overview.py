@@ -11,7 +11,7 @@ from spanhouse_storage.tables import PLACEMENTS
 _STATES = """
 SELECT * FROM clusterAllReplicas({shard_database:String}, view(
     SELECT getMacro('shard') AS shard, getMacro('replica') AS replica, groupArray(name) AS tables,
-        sumIf(total_rows, name IN ('spans', 'spans_v2')) AS spans, sumIf(total_bytes, engine LIKE '%MergeTree') AS bytes
+        sumIf(total_rows, name = 'spans_v2') AS spans, sumIf(total_bytes, engine LIKE '%MergeTree') AS bytes
     FROM system.tables WHERE database = {shard_database:String}))
 """
 _MEMBERS = """

@@ -7,9 +7,8 @@ so it can be repeated after an interruption.
 import uuid
 
 from spanhouse_storage.deletion.mutations import OF_TENANT, Mutations
-from spanhouse_storage.span_columns import START_NS
+from spanhouse_storage.span_columns import IS_ERROR, LIMITED_DURATION, START_NS
 from spanhouse_storage.tables import DELETIONS, Deletion
-from spanhouse_storage.views.definitions import VIEW_QUERY, with_source
 
 REFERENCES = "deletion_references"
 _SPANS, _LOGS = DELETIONS[Deletion.SPANS], DELETIONS[Deletion.LOGS]
@@ -18,8 +17,18 @@ _LOG_KEYS = "arrayConcat(mapKeys(attributes), mapKeys(scope_attributes))"
 _INNER_KEYS = "arrayFlatten(arrayMap(m -> mapKeys(m), arrayConcat(events.attributes, links.attributes)))"
 _SPAN_KEYS = f"arrayConcat({_LOG_KEYS}, {_INNER_KEYS})"
 _KEYS = {**dict.fromkeys(_SPANS, _SPAN_KEYS), **dict.fromkeys(_LOGS, _LOG_KEYS)}
-_INDEX_COLUMNS = "tenant, day, trace_id, first, last, ended, spans, errors, corrected, truncated, root, services"
-_ARRIVAL = "sipHash64(minute, arrived, stored, spans, call_spans)"
+# The rows of native/src/traces/trace_index.rs, for the spans that remain. `uses` gets its default, which has all bits.
+_INDEX_TRACES = f"""(tenant, day, trace_id, first, last, ended, spans, errors, corrected, truncated, root, services)
+WITH fromUnixTimestamp64Nano({START_NS}, 'UTC') AS start,
+    start + toIntervalNanosecond(if(start < ts, duration, {LIMITED_DURATION})) AS end
+SELECT tenant, toDate(ts) AS day, trace_id, min(start), max(ts),
+    maxIf(end, NOT (bitTest(marks, 0) AND parent_span_id = span_id)),
+    count(), countIf({IS_ERROR}), countIf(bitAnd(marks, 3) != 0), countIf(bitTest(marks, 3)),
+    min((parent_span_id != toFixedString('', 8), start, span_id, service::String, name::String)),
+    groupUniqArray(service::String)
+FROM spans_v2 WHERE {OF_TENANT} AND %s GROUP BY tenant, day, trace_id
+"""
+_ARRIVAL = "sipHash64(minute, arrived, stored, spans, cspans_v2)"
 _ARRIVALS = f"""
 SELECT max(part) AS partition, max(arrival) AS key_hash, sum(present) AS remaining, sum(present_calls) AS calls
 FROM
@@ -54,19 +63,13 @@ async def delete_words(mutations: Mutations, condition: str) -> None:
 
 
 async def correct_traces(mutations: Mutations) -> None:
-    """Make the index, calls, exemplars and announced counts of the recorded traces agree with their remaining spans."""
+    """Make the index, exemplars and announced counts of the recorded traces agree with their remaining spans."""
     for row in await mutations.select(f"SELECT DISTINCT day FROM {REFERENCES} WHERE {OF_TENANT} AND kind = 'trace'"):
         day = f"toDate('{row['day']}')"
         traces = f"({_recorded('trace')} AND day = {day})"
         in_traces = f"sipHash64(trace_id) IN {traces}"
-        spans = f"WHERE {OF_TENANT} AND toDate(ts) = {day} AND {in_traces}"
         await mutations.delete("trace_index", f"day = {day} AND {in_traces}", "trace_id")
-        await _index_traces(mutations, f"FROM (SELECT * FROM all_spans {spans})")
-
-        half = "trace_id, toUnixTimestamp64Nano(ts), resource_id, kind::String"
-        lacks_span = f"({half}) NOT IN (SELECT trace_id, {START_NS}, resource_id, kind::String FROM spans {spans})"
-        await mutations.delete("call_halves", f"toDate(minute) = {day} AND {in_traces} AND {lacks_span}", half)
-
+        await _insert(mutations, "trace_index", _INDEX_TRACES % f"toDate(ts) = {day} AND {in_traces}")
         await _remove_exemplars(mutations, f"toDate(ts) BETWEEN {day} - 1 AND {day} + 1", traces)
         await _correct_arrivals(mutations, str(row["day"]))
     await mutations.delete(REFERENCES, "kind = 'trace'", "kind")
@@ -95,14 +98,9 @@ async def _find_unused_keys(mutations: Mutations, hashes: set[int]) -> set[int]:
     return hashes
 
 
-async def _index_traces(mutations: Mutations, spans: str) -> None:
-    (view,) = await mutations.select(VIEW_QUERY, database=mutations.pool.layout.shard_database, view="trace_index_mv")
-    await _insert(mutations, "trace_index", f"({_INDEX_COLUMNS}) {with_source(view['as_select'], spans)}")
-
-
 async def _remove_exemplars(mutations: Mutations, in_days: str, traces: str) -> None:
     key = "e.trace_id, e.span_id"
-    spans = f"FROM all_spans WHERE {OF_TENANT} AND {in_days} AND sipHash64(trace_id) IN {traces}"
+    spans = f"FROM spans_v2 WHERE {OF_TENANT} AND {in_days} AND sipHash64(trace_id) IN {traces}"
     has_span = f"sipHash64({key}) IN (SELECT sipHash64(trace_id, span_id) {spans})"
     condition = f"{in_days} AND sipHash64(e.trace_id) IN {traces} AND NOT {has_span}"
     for table in DELETIONS[Deletion.POINTS]:
@@ -118,7 +116,7 @@ async def _correct_arrivals(mutations: Mutations, day: str) -> None:
         hashes = [row["key_hash"] for row in rows]
         change = ", ".join(
             f"{column} = transform({_ARRIVAL}, {hashes}, {[row[name] for row in rows]}, {column})"
-            for column, name in (("spans", "remaining"), ("call_spans", "calls"))
+            for column, name in (("spans", "remaining"), ("cspans_v2", "calls"))
         )
         await mutations.update_in("arrivals", rows[0]["partition"], change, "true")
 

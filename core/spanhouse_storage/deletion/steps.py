@@ -17,7 +17,6 @@ from spanhouse_storage.deletion.references import (
 )
 from spanhouse_storage.deletion.rollups import delete_names, delete_series, delete_shortcuts
 from spanhouse_storage.deletion.selection import NOTHING
-from spanhouse_storage.span_repair.exchange import remove_copy
 from spanhouse_storage.store import Store
 from spanhouse_storage.tables import DELETIONS, Deletion
 
@@ -54,8 +53,6 @@ async def delete_selection(store: Store, mutations: Mutations, quotes: Quotes, p
     pause: keeps this process from storing data and computing rollups, while tables disagree with each other.
     """
     async with only_deletion(store, mutations.pool, report):
-        if not store.is_embedded:
-            await remove_copy(mutations.pool, store.layout)
         incidents = await quotes.find_citing_incidents(mutations)
         try:
             has_quotes = await quotes.remove_quotes(mutations, incidents)

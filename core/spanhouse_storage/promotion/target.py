@@ -17,8 +17,9 @@ from spanhouse_storage.store import Store, open_store
 from spanhouse_storage.tables import HISTORY, STATE
 
 _TABLES = "SELECT name FROM system.tables WHERE database = currentDatabase() AND name IN {names:Array(String)}"
-# The table stores nothing, but a view would count the point of the series 0 as refused.
-_PROBE = "INSERT INTO metrics_in (series, attributes) {} VALUES ([0], [[]])"
+# No tenant has an empty name. A view would pass this row on to `red_1h`.
+_PROBE = "INSERT INTO red_1m (tenant, minute) {} VALUES ('', now())"
+_WAIT = "SETTINGS mutations_sync = 2"
 
 
 def create_target(config: ServerConfig, urls: Sequence[str], report: Callable[[str], None]) -> None:
@@ -59,9 +60,10 @@ def _require_silent_views(target: Store) -> None:
     """Try each shard, also over the network: ClickHouse does not pass all settings on to other servers."""
     for shard, is_local in product(target.shards.current(), (0, 1)):
         route = {**shard.insert_settings, "prefer_localhost_replica": is_local} if target.layout.is_cluster else {}
-        target.command(_PROBE.format(settings_clause({**without_views(target.layout, "metrics_in"), **route})))
-    wait_for_table(target, "metric_refused")
-    if target.rows("SELECT 1 FROM metric_refused LIMIT 1"):
+        target.command(_PROBE.format(settings_clause({**without_views(target.layout, "red_1m"), **route})))
+    change_schema(target, f"ALTER TABLE {target.layout.local_table('red_1m')} DELETE WHERE tenant = '' {_WAIT}")
+    wait_for_table(target, "red_1h")
+    if target.rows("SELECT 1 FROM red_1h LIMIT 1"):
         raise StoreError(
             "this ClickHouse runs materialized views in spite of `additional_table_filters`, so copied spans would be "
             "counted twice; update it, and drop the database"

@@ -22,21 +22,21 @@ def read_connections(store: Store) -> dict[str, bool]:
     return {table["name"]: table["name"] in dependencies for table in tables if table["is_view"]}
 
 
-def find_disconnected(store: Store, views: Collection[str]) -> list[str]:
-    """Return those of some views that receive no inserts, also because they are detached or missing."""
+def find_disconnected(store: Store, views: Collection[str], *, must_exist: bool = True) -> list[str]:
+    """Return those of some views that receive no inserts. must_exist: whether to include detached and missing ones."""
     for pause in (0, _CHANGE_SECONDS):
         if views:
             time.sleep(pause)
             connections = read_connections(store)
-            views = [view for view in views if not connections.get(view)]
+            views = [view for view in views if not connections.get(view, not must_exist)]
     return sorted(views)
 
 
-def with_reload(layout: Layout, view: str, statements: list[str]) -> list[str]:
-    """Surround statements with those that load a view again. The first one repairs an interrupted attempt."""
+def _reload_statements(layout: Layout, view: str) -> list[str]:
+    """Return the statements that load a view again. The first one repairs an interrupted attempt."""
     name = layout.local_table(view)
     attach, mode = f"ATTACH TABLE IF NOT EXISTS {name}", "PERMANENTLY SYNC" if layout.is_cluster else "SYNC"
-    return [attach, *statements, f"DETACH TABLE {name} {mode}", attach]
+    return [attach, f"DETACH TABLE {name} {mode}", attach]
 
 
 def connect(store: Store, views: Collection[str]) -> None:
@@ -44,7 +44,7 @@ def connect(store: Store, views: Collection[str]) -> None:
     reason = ""
     for view in views:
         try:
-            for statement in with_reload(store.layout, view, []):
+            for statement in _reload_statements(store.layout, view):
                 change_schema(store, statement)
         except StoreUnavailable:
             raise

@@ -8,9 +8,9 @@ Only the difference to the target table is inserted, so a repetition adds nothin
 import hashlib
 import re
 import time
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection
 
-from spanhouse_runtime.units import DAY_S, HOUR_S, MINUTE_S
+from spanhouse_runtime.units import DAY_S, HOUR_S
 
 from spanhouse_storage.engine import Settings
 from spanhouse_storage.errors import StoreError
@@ -18,12 +18,9 @@ from spanhouse_storage.retention import TABLE_TTL
 from spanhouse_storage.sql import settings_clause
 from spanhouse_storage.store import Store
 from spanhouse_storage.ttl_rules import TtlRules
-from spanhouse_storage.views.definitions import with_source
 
 RED_TIERS = {"red_1h": "hour", "red_1d": "day"}
-CALL_VIEWS = ("callers_mv", "callees_mv", "call_links_mv")
 
-_SPANS_PER_STATEMENT = 300_000
 _ATTEMPTS = 10
 _PAUSE_SECONDS = 0.2
 _SETTINGS: Settings = {
@@ -36,7 +33,6 @@ _SETTINGS: Settings = {
 _TABLE = f"SELECT as_select, {TABLE_TTL} AS ttl FROM system.tables WHERE database = currentDatabase() AND name = "
 _COLUMNS = "SELECT name, type FROM system.columns WHERE database = currentDatabase() AND table = {table:String}"
 _FUNCTION = re.compile(r"SimpleAggregateFunction\((\w+),")
-_HALF = "cityHash64(tenant::String, side::String, minute, key, ts, trace_id, service::String, duration)"
 # Of rows with `sign` 1 from the view, and -1 from the target.
 _DIFFERENCES = {
     "sum": "greatest(sumIf(r.{0}, sign > 0) - sumIf(r.{0}, sign < 0), 0)",
@@ -88,24 +84,6 @@ class MissingRows:
             count += self._fill(table, names, rows, f"SELECT gap FROM ({rows})")
         return count
 
-    def fill_call_halves(self, hours: Collection[int] | None) -> int:
-        """Add the halves of the spans in some hours, or in all. Return how often a view had missed a minute."""
-        queries = [self._table(view)["as_select"] for view in CALL_VIEWS]
-        columns = [", ".join(row["name"] for row in self._store.rows(_COLUMNS, {"table": view})) for view in CALL_VIEWS]
-        count = 0
-        for start, end in self._span_windows(hours):
-            # A view looks for parents among the spans that it gets. Those that it does not find cost an unused row.
-            spans = f"FROM (SELECT * FROM spans WHERE {_between('ts', start - MINUTE_S, end)})"
-            in_window = _between("minute", start, end)
-            for query, names in zip(queries, columns, strict=True):
-                missing = f"""
-                    FROM ({with_source(query, spans)})
-                    WHERE {in_window} AND {_HALF} NOT IN (SELECT {_HALF} FROM call_halves WHERE {in_window})"""
-                rows = f"SELECT {names}, sum({_HALF}) OVER (PARTITION BY tenant, minute) AS gap {missing}"
-                gaps = f"SELECT sum({_HALF}) {missing} GROUP BY tenant, minute"
-                count += self._fill("call_halves", names, rows, gaps)
-        return count
-
     def _fill(self, table: str, columns: str, rows: str, gaps: str) -> int:
         """Insert missing rows, and return the number of closed gaps.
 
@@ -134,25 +112,6 @@ class MissingRows:
             raise StoreError(f"the table {table} still lacks rows after {_ATTEMPTS} attempts")
         return count
 
-    def _span_windows(self, hours: Collection[int] | None) -> Iterator[tuple[int, int]]:
-        """Yield the start and end of ranges of minutes that together have all rows of `spans` in some hours."""
-        if hours is not None and not hours:
-            return
-        condition = "true" if hours is None else _between("ts", min(hours), max(hours) + HOUR_S)
-        self._before_step()
-        minutes = self._store.rows(
-            "SELECT toUnixTimestamp(toStartOfMinute(ts)) AS start, count() AS spans FROM spans "
-            f"WHERE {condition} AND {self._is_retained('spans')} GROUP BY start ORDER BY start"
-        )
-        start = end = spans = 0
-        for minute in minutes:
-            if spans and (spans + minute["spans"] > _SPANS_PER_STATEMENT or minute["start"] - start >= DAY_S):
-                yield start, end
-                spans = 0
-            start, end, spans = start if spans else minute["start"], minute["start"] + MINUTE_S, spans + minute["spans"]
-        if spans:
-            yield start, end
-
     def _is_retained(self, table: str) -> str:
         """Return the condition for rows that have not expired. Others may be missing because they were deleted."""
         ttl = TtlRules.parse(self._table(table)["ttl"]).expiry
@@ -168,6 +127,4 @@ class MissingRows:
 
 
 def _between(column: str, start: int, end: int) -> str:
-    # With a bound in whole seconds, ClickHouse skips the parts whose first span is in the last second before it.
-    bound = f"toDateTime64({end}, 9, 'UTC')" if column == "ts" else f"toDateTime({end}, 'UTC')"
-    return f"{column} >= toDateTime({start}, 'UTC') AND {column} < {bound}"
+    return f"{column} >= toDateTime({start}, 'UTC') AND {column} < toDateTime({end}, 'UTC')"

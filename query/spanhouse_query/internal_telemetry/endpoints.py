@@ -50,7 +50,7 @@ async def healthz(process: Process, context: RequestContext, parameters: NoParam
 async def readyz(process: Process, context: RequestContext, parameters: NoParameters) -> Alive:
     """Check store, schema and receiver, without the clients for queries, which may be busy with slow ones."""
     try:
-        await to_thread.run_sync(partial(check_schema, context.reader.store, or_newer=True))
+        await to_thread.run_sync(partial(check_schema, context.reader.store, checks_views=False))
     except SchemaError as error:
         raise Problem(503, "schema", "The store has another schema", str(error)) from error
     except StoreError as error:
@@ -177,8 +177,8 @@ async def status(process: Process, context: RequestContext, parameters: NoParame
     if context.may(Action.READ, OWN_TENANT):
         store |= await _read_contents(context.reader) | {"max_data_size": context.settings.max_data_size}
         store["damaged_parts"] = list(map(describe_part, context.reader.store.damage.entries)) or None
-        warnings = (warning_for_version(store["engine"]), context.reader.store.span_key.warning)
-        store["warnings"] = list(filter(None, warnings)) or None
+        if warning := warning_for_version(store["engine"]):
+            store["warnings"] = [warning]
     else:
         collector = collector and _restrict_to_tenant(collector, context.reader.tenant)
     if context.reader.size_cutoff > max(0, context.reader.now - context.settings.retention.spans_and_logs * SECOND_NS):

@@ -102,7 +102,7 @@ async def read_summary(reader: Reader, summary: Summary, parts: Sequence[TierRan
 
 
 async def _read_through_cache(reader: Reader, summary: Summary, parts: Sequence[TierRange]) -> list[SummaryRows] | None:
-    cache, counts_writes = reader.cache, reader.store.counts_writes_by_minute
+    cache, counts_writes = reader.cache, reader.store.is_embedded
 
     def find(versions: Mapping[_Period, Hashable]) -> dict[_Period, SummaryRows | None]:
         return {period: cache.get((summary, period), SummaryRows, version) for period, version in versions.items()}

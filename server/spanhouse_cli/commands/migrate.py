@@ -28,14 +28,16 @@ spanhouse migrate --check && echo up to date
 def migrate(configuration: Configuration, *others: Configuration, check: bool, replace_lost: bool) -> None:
     """Update the database schema to this version of Spanhouse.
 
-    `spanhouse up` and `spanhouse collector` do the same when they start, except on a cluster. To create a cluster or
-    add servers to it, set --store-replicated and repeat --store for each server.
+    Stop all processes of the earlier version first. After an interruption, run the command again. `spanhouse up` and
+    `spanhouse collector` do the same when they start, except on a cluster. To create a cluster or add
+    servers to it, set --store-replicated and repeat --store for each server.
     """
     from spanhouse_server.component_config import store_config
     from spanhouse_server.promotion import follow_promotion
-    from spanhouse_storage import DataDirectory, ServerConfig, StoreError, check_schema, known_migrations, open_store
+    from spanhouse_storage import DataDirectory, ServerConfig, StoreError, check_schema, open_store
     from spanhouse_storage import migrate as apply_migrations
     from spanhouse_storage.cluster_admin.servers import join_servers, require_shared_tables
+    from spanhouse_storage.versions import SCHEMA_VERSION
 
     settings = configuration.settings
     urls = [each.settings.store for each in (configuration, *others)]
@@ -62,10 +64,9 @@ def migrate(configuration: Configuration, *others: Configuration, check: bool, r
             if check:
                 check_schema(store)
             else:
-                for migration in apply_migrations(store):
-                    click.echo(f"Applied migration {migration.version} ({migration.name}).")
+                apply_migrations(store, report=lambda line: click.echo(f"{line[0].upper()}{line[1:]}."))
                 if store.layout.is_cluster:
                     require_shared_tables(store)
     except StoreError as error:
         raise CommandError(str(error)) from error
-    click.echo(f"The schema is up to date (version {known_migrations()[-1].version}).")
+    click.echo(f"The schema is up to date (version {SCHEMA_VERSION}).")

@@ -13,9 +13,9 @@ from spanhouse_query.http_api.parameters import Parameters
 from spanhouse_query.store_access.damage import DamagedPart, describe_part
 from spanhouse_storage import Store
 from spanhouse_storage.damage.checks import LIMITS, check_parts, read_parts
+from spanhouse_storage.damage.indexes import find_format_problems
 from spanhouse_storage.damage.repair import discard, set_aside
 from spanhouse_storage.damage.server_parts import read_server_damage
-from spanhouse_storage.span_repair.examination import find_format_problems
 from starlette.responses import Response
 
 from spanhouse_server.maintenance.maintenance import PROGRESS_MEDIA_TYPES, Maintenance, Report
@@ -65,7 +65,7 @@ async def verify(request: VerificationRequest, store: Store, report: Report) -> 
                 parts = await read_parts(pool)
                 await check_parts(store, pool, parts, report)
                 checked_parts = len(parts)
-            format_problems = await find_format_problems(store, pool)
+            format_problems = await find_format_problems(pool)
     tables = sorted({damage.part.table for damage in register.entries if damage.endangers_access})
     return Verification(
         checked_parts=checked_parts,

@@ -8,6 +8,7 @@ from spanhouse_storage.errors import SchemaError, StoreError
 from spanhouse_storage.sql import identifier
 from spanhouse_storage.store import Store
 from spanhouse_storage.tables import PLACEMENTS
+from spanhouse_storage.versions import SCHEMA_VERSION
 
 QUIET_SECONDS = 10
 """Time without inserts after which no process uses the old database. Running ones renew a lease more often."""
@@ -15,13 +16,7 @@ QUIET_SECONDS = 10
 _ENGINE = """
 SELECT engine FROM system.tables WHERE database = {old:String} AND name = 'schema_migrations'
 """
-_MISSING_MIGRATIONS = """
-SELECT version FROM schema_migrations
-WHERE (version, checksum) NOT IN (SELECT version, checksum FROM {old:Identifier}.schema_migrations) LIMIT 1
-"""
-_NEWER_MIGRATIONS = """
-SELECT version FROM {old:Identifier}.schema_migrations WHERE version > (SELECT max(version) FROM schema_migrations)
-"""
+_VERSION = "SELECT maxIf(version, checksum != '') AS version FROM {old:Identifier}.schema_migrations"
 _LAST_INSERT = """
 SELECT argMax(table, modification_time) AS last_table, toUnixTimestamp(max(modification_time)) AS time,
     toUnixTimestamp(now()) AS now
@@ -44,9 +39,10 @@ def require_source(store: Store, old: str) -> None:
         raise SchemaError(f"this server has no Spanhouse database {old!r}; --store must be the server that has it")
     if old == store.layout.database or tables[0]["engine"].startswith("Replicated"):
         raise StoreError(f"the database {old!r} is already that of a cluster")
-    if store.rows(_NEWER_MIGRATIONS, {"old": old}):
+    version = store.rows(_VERSION, {"old": old})[0]["version"]
+    if version > SCHEMA_VERSION:
         raise SchemaError(f"the database {old!r} has the schema of a newer Spanhouse; move it with that version")
-    if store.rows(_MISSING_MIGRATIONS, {"old": old}):
+    if version < SCHEMA_VERSION:
         raise SchemaError(
             f"the database {old!r} has an older schema; update it first with `spanhouse migrate --no-store-replicated "
             f"--store-database {old}`"

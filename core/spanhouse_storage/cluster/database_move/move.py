@@ -2,7 +2,6 @@
 
 # ruff: noqa: S608 - only quoted names are inserted into statements
 
-import asyncio
 import time
 from collections.abc import Callable, Iterable
 
@@ -11,12 +10,10 @@ import anyio
 from spanhouse_storage.cluster.database_move import checks
 from spanhouse_storage.cluster.database_move.leadership import Leadership
 from spanhouse_storage.cluster.database_move.partitions import TableMove, create_records
-from spanhouse_storage.cluster.layout import Layout
 from spanhouse_storage.cluster_admin.growth import count_used_shards
 from spanhouse_storage.errors import StoreError
 from spanhouse_storage.lease_keepers import BlockingLeaseKeeper
 from spanhouse_storage.migrations import check_schema
-from spanhouse_storage.span_repair.exchange import align_keys
 from spanhouse_storage.store import Store
 from spanhouse_storage.tables import HISTORY, PLACEMENTS, STATE, Placement, State
 
@@ -61,7 +58,6 @@ def move_database(store: Store, old: str, report: Callable[[str], None] = lambda
     check_schema(store)
     checks.require_source(store, old)
     checks.require_no_writers(store, old)
-    asyncio.run(align_keys(store, Layout(old)))
     with BlockingLeaseKeeper(store, "promote") as move, BlockingLeaseKeeper(store, "rollup") as rollup:
         leadership = Leadership(move, rollup)
         leadership.acquire(report)

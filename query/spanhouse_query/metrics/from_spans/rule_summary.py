@@ -32,7 +32,7 @@ async def read_from_summary(
     """Return the columns of `spans_sql` for all series of a metric, or None if that statement costs less."""
     reader, retention = context.reader, context.settings.retention
     is_repeated = context.admission is None
-    if not is_repeated or not reader.store.counts_writes_by_minute or metric.part not in _MEASURES_BY_PART:
+    if not is_repeated or not reader.store.is_embedded or metric.part not in _MEASURES_BY_PART:
         return None
     if all(map(_names_one_service, alternatives)):
         return None

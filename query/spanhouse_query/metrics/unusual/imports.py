@@ -26,7 +26,7 @@ WHERE tenant = {{tenant:String}} AND minute BETWEEN {{since:UInt32}} AND {{now:U
 
 async def read_version(reader: Reader, start: int, end: int, age: int) -> int:
     """Return a number that changes if spans are added to a period. It may ignore those that are less than `age` old."""
-    if reader.store.counts_writes_by_minute:
+    if reader.store.is_embedded:
         return reader.store.red_write_count(start * SECOND_NS, end * SECOND_NS) or 0
     return await _read_last_import(reader, age)
 

@@ -193,7 +193,7 @@ async def _count(mutations: Mutations, quarantine: QuarantineSearch) -> Deletion
     series_counts = await count_series(mutations)
     return DeletionAnswer(
         tenant=mutations.selection.tenant,
-        spans=counts["spans"] + counts["spans_v2"],
+        spans=counts["spans_v2"],
         log_records=counts["logs"],
         important_copies=counts["important_spans"] + counts["important_logs"],
         metric_series=sum(series_counts.values()),

@@ -1,0 +1,6 @@
+"""Creation of the schema, and migrations from the schemas of earlier releases. Only this package knows these."""
+
+from spanhouse_storage.migrations.history import check_schema, read_version
+from spanhouse_storage.migrations.runner import migrate
+
+__all__ = ["check_schema", "migrate", "read_version"]

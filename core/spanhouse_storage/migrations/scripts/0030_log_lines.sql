@@ -1,0 +1,2 @@
+ALTER TABLE logs ADD COLUMN IF NOT EXISTS message_key LowCardinality(String), ADD COLUMN IF NOT EXISTS level_key LowCardinality(String), ADD COLUMN IF NOT EXISTS first_member UInt16 CODEC(ZSTD(1));
+ALTER TABLE important_logs ADD COLUMN IF NOT EXISTS message_key LowCardinality(String), ADD COLUMN IF NOT EXISTS level_key LowCardinality(String), ADD COLUMN IF NOT EXISTS first_member UInt16 CODEC(ZSTD(1));

@@ -1,0 +1,15 @@
+ALTER TABLE trace_index MODIFY SETTING merge_selector_base = 10;
+ALTER TABLE red_1m MODIFY SETTING merge_selector_base = 10;
+ALTER TABLE red_1h MODIFY SETTING merge_selector_base = 10;
+ALTER TABLE red_1d MODIFY SETTING merge_selector_base = 10;
+ALTER TABLE arrivals MODIFY SETTING merge_selector_base = 10;
+ALTER TABLE long_spans MODIFY SETTING merge_selector_base = 10;
+ALTER TABLE resources MODIFY SETTING merge_selector_base = 10;
+ALTER TABLE log_resources MODIFY SETTING merge_selector_base = 10;
+ALTER TABLE resources ADD INDEX IF NOT EXISTS services service TYPE set(0) GRANULARITY 1;
+ALTER TABLE resources ADD INDEX IF NOT EXISTS times last_seen TYPE minmax GRANULARITY 1;
+ALTER TABLE log_resources ADD INDEX IF NOT EXISTS times last_seen TYPE minmax GRANULARITY 1;
+ALTER TABLE important_traces ADD INDEX IF NOT EXISTS reasons reason TYPE set(0) GRANULARITY 1;
+ALTER TABLE important_traces ADD INDEX IF NOT EXISTS traces trace_id TYPE bloom_filter(0.0001) GRANULARITY 1;
+ALTER TABLE important_spans ADD INDEX IF NOT EXISTS traces trace_id TYPE bloom_filter(0.0001) GRANULARITY 1;
+ALTER TABLE important_logs ADD INDEX IF NOT EXISTS traces trace_id TYPE bloom_filter(0.0001) GRANULARITY 1;

@@ -1,0 +1,2 @@
+ALTER TABLE logs ADD COLUMN IF NOT EXISTS layout String CODEC(ZSTD(1));
+ALTER TABLE important_logs ADD COLUMN IF NOT EXISTS layout String CODEC(ZSTD(1));
