@@ -38,8 +38,8 @@ _CASES: dict[str, tuple[str, dict[str, Any]]] = {
     "own time by service": (_ANALYZE, {"group_by": "service", "measure": "sum(own_time)"}),
     _MANY_VALUES: (_ANALYZE, {"group_by": "url.path", "series": "true"}),
 }
-_RANGE = "SELECT toUnixTimestamp(min(ts)) AS first, toUnixTimestamp(max(ts)) + 1 AS end FROM all_spans"
-_TOP_COUNTS = "SELECT count() AS n FROM all_spans GROUP BY attributes['url.path'] ORDER BY n DESC LIMIT 10"
+_RANGE = "SELECT toUnixTimestamp(min(ts)) AS first, toUnixTimestamp(max(ts)) + 1 AS end FROM spans_v2"
+_TOP_COUNTS = "SELECT count() AS n FROM spans_v2 GROUP BY attributes['url.path'] ORDER BY n DESC LIMIT 10"
 
 
 def main() -> None:
@@ -63,7 +63,7 @@ async def _run(options: argparse.Namespace, directory: Path) -> dict[str, list[f
     store, pool = open_timed_store(directory / "engine")
     try:
         migrate(store)
-        if not store.rows("SELECT 1 FROM all_spans LIMIT 1"):
+        if not store.rows("SELECT 1 FROM spans_v2 LIMIT 1"):
             _add_spans(store, options.spans)
         (bounds,) = store.rows(_RANGE)
         client, samples = QueryClient(store, pool), {name: list[float]() for name in _CASES}

@@ -36,7 +36,7 @@ _TENANT = "before"
 _COUNTS = """
 SELECT count() AS spans, uniqExact(tenant, trace_id, span_id) AS distinct, countIf(tenant = 'before') AS before,
     (SELECT sum(spans) FROM trace_index) AS indexed, (SELECT sum(spans) FROM red_1d) AS rolled_up
-FROM all_spans
+FROM spans_v2
 """
 
 

@@ -24,7 +24,7 @@ WHERE active AND database = currentDatabase() GROUP BY table HAVING bytes > 0 OR
 _SPANS = """
 SELECT count() AS spans, toString(groupBitXor(reinterpretAsUInt64(span_id))) AS xor,
     toString(sum(reinterpretAsUInt64(span_id))) AS sum
-FROM all_spans
+FROM spans_v2
 WHERE tenant != '_spanhouse'
 """
 

@@ -158,7 +158,7 @@ def _count_stored_spans(database: Database, address: str) -> int:
 
     wait_for(is_log_empty, "the log to be stored", interval=0.2)
     with database.connect() as store:
-        (row,) = store.rows("SELECT count() AS spans FROM all_spans WHERE tenant = {t:String}", {"t": _TENANT})
+        (row,) = store.rows("SELECT count() AS spans FROM spans_v2 WHERE tenant = {t:String}", {"t": _TENANT})
     return int(row["spans"])
 
 

@@ -13,7 +13,7 @@ from tests.cluster.nodes import QueryError, Server
 
 _IDS_PER_QUERY = 4_000_000
 _LAG = f"SELECT now64(3)::Float64 - max(arrived)::Float64 FROM {SHARD_DATABASE}.arrivals HAVING count() > 0"
-_DOUBLED_SPANS = f"SELECT count() - uniqExact(span_id) FROM {DATABASE}.all_spans WHERE {{slice}}"
+_DOUBLED_SPANS = f"SELECT count() - uniqExact(span_id) FROM {DATABASE}.spans_v2 WHERE {{slice}}"
 _SPLIT_TRACES = f"""
 SELECT count(), countIf(is_split) FROM
 (SELECT min(_shard_num) != max(_shard_num) AS is_split FROM {DATABASE}.trace_index WHERE {{slice}} GROUP BY trace_id)
@@ -27,7 +27,7 @@ SELECT sumIf(-excess, excess < 0), sumIf(excess, excess > 0) FROM
         FROM {DATABASE}.{{table}} AS r GROUP BY ALL
         UNION ALL
         SELECT service, intDiv(toUnixTimestamp(ts), {{seconds}}) AS period, -toInt64(count())
-        FROM {DATABASE}.all_spans GROUP BY ALL
+        FROM {DATABASE}.spans_v2 GROUP BY ALL
     )
     GROUP BY service, period
 )

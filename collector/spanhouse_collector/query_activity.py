@@ -1,6 +1,6 @@
 """Tracking of the signals that are being read. The collector inserts the others less often, to save CPU time.
 
-The inserts of a segment cost about 70 ms of CPU before they store the first span, and 240 ms without spanhouse-native.
+The inserts of a segment cost about 70 ms of CPU before they store the first span.
 Their parts have to be merged too. So a query first waits for the data of its signals that is not stored yet.
 """
 

@@ -42,9 +42,6 @@ FROM
     SELECT minute, toStartOfMinute(arrived) AS other, spans, false AS is_long FROM arrivals
     WHERE tenant = {{tenant:String}} AND stored >= toDateTime({{arrived:Int64}}, 'UTC') - 3600 AND {IS_DISPLACED}
     UNION ALL
-    SELECT minute, toStartOfMinute(arrived), spans, false FROM displaced_spans
-    WHERE tenant = {{tenant:String}} AND arrived >= toDateTime({{arrived:Int64}}, 'UTC')
-    UNION ALL
     SELECT minute, start_minute, 0, true FROM long_spans
     WHERE tenant = {{tenant:String}} AND start_minute < minute
         AND minute >= toDateTime({{first:Int64}}, 'UTC') AND start_minute <= toDateTime({{last:Int64}}, 'UTC')

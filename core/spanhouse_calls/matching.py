@@ -76,7 +76,7 @@ class MatchedCalls:
     names: names of clients and servers, to which `calls` refers by index.
     waiting: number of recent calls that are left out because the spans of the called service may still arrive.
     depends_on_time: whether the same spans give another result later, because calls wait now or will wait then.
-    native_spans: number of spans that were read from `spans_v2`, by the start of their minute in unix seconds.
+    spans_read: number of spans that were read, by the start of their minute in unix seconds.
     addressed: the calls that show which service is behind an address.
     open_keys: keys of the spans whose calls can change with the time, or with a new span that has other keys.
     """
@@ -85,7 +85,7 @@ class MatchedCalls:
     names: list[str]
     waiting: int
     depends_on_time: bool = False
-    native_spans: Counter[int] = field(default_factory=Counter)
+    spans_read: Counter[int] = field(default_factory=Counter)
     addressed: AddressedCalls = NO_ADDRESSED_CALLS
     open_keys: NDArray[np.uint64] = field(default_factory=lambda: NO_SPANS.key)
 
@@ -96,7 +96,7 @@ class MatchedEdges:
 
     waiting: number of recent calls that are left out because the spans of the called service may still arrive.
     depends_on_time: whether the same spans give another result later, because calls wait now or will wait then.
-    native_spans: number of spans that were read from `spans_v2`, by the start of their minute in unix seconds.
+    spans_read: number of spans that were read, by the start of their minute in unix seconds.
     addresses: the services that answered at the addresses of calls.
     one_in: if greater than 1, the edges are an estimate from one in so many traces, and rare ones may be missing.
     """
@@ -104,7 +104,7 @@ class MatchedEdges:
     edges: Sequence[EdgeTable]
     waiting: int
     depends_on_time: bool = False
-    native_spans: Counter[int] = field(default_factory=Counter)
+    spans_read: Counter[int] = field(default_factory=Counter)
     addresses: frozenset[ServiceAddress] = frozenset()
     one_in: int = 1
 
@@ -176,7 +176,7 @@ class Matching:
         on_calls: function that gets each part of the changed calls too. Deprecated: use `calls` instead.
         """
         tables, waiting, depends_on_time = [], 0, False
-        native_spans: Counter[int] = Counter()
+        spans_read: Counter[int] = Counter()
         answers: Counter[Answer] = Counter()
         async with aclosing(self.calls(minutes)) as parts:
             async for part in parts:
@@ -188,10 +188,10 @@ class Matching:
                 tables.append(edges if by_minute else await to_thread.run_sync(edges.merge, *ROW_KEY))
                 waiting += part.waiting
                 depends_on_time |= part.depends_on_time
-                native_spans += part.native_spans
+                spans_read += part.spans_read
                 answers.update(await to_thread.run_sync(count_answers, part.addressed, part.names))
         addresses = await to_thread.run_sync(find_addresses, answers)
-        return MatchedEdges(tables, waiting, depends_on_time, native_spans, addresses, self.share.one_in)
+        return MatchedEdges(tables, waiting, depends_on_time, spans_read, addresses, self.share.one_in)
 
     async def calls(self, minutes: Sequence[int]) -> AsyncGenerator[MatchedCalls]:
         """Find the calls between services in some minutes, and yield them in one or more parts.
@@ -223,11 +223,6 @@ class Matching:
 
     async def _open(self, part: Part) -> SpanReader:
         reader = self.reader(self.read, part, Names(*FIRST_NAMES), self.lookback, self.traces, self.parameters)
-        if await reader.find_halves():
-            # The views that write `call_halves` do not place a span on the shard of its trace.
-            reader = replace(reader, part=replace(part, share=replace(part.share, placed_since=None)))
-        else:
-            reader = replace(reader, has_halves=False)
         return reader if part.is_whole else await reader.with_link_keys(self.max_link_keys)
 
     async def _split(self, reader: SpanReader) -> list[Part]:
@@ -292,7 +287,7 @@ class Matching:
         open_keys = np.concatenate([recent_keys, later_callees.key[later_callees.related != 0], long_keys])
         addressed = await to_thread.run_sync(list_addressed_calls, pairs, to_peers)
         names, depends_on_time = list(reader.names), len(recent_keys) > 0
-        return MatchedCalls(calls, names, waiting, depends_on_time, reader.native_spans, addressed, open_keys)
+        return MatchedCalls(calls, names, waiting, depends_on_time, reader.spans_read, addressed, open_keys)
 
     async def _callers_of_peers(self, reader: SpanReader, part: _PartSpans, pairs: Pairs, later: Pairs) -> CallSpans:
         """Return the spans that call databases, queues or hosts without spans, one for each call."""

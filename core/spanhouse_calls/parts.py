@@ -88,7 +88,7 @@ class Part:
             return region
         # A span can stand for the call of another one, which refers to its own key. Both must be in the same slice.
         in_slice = f"% {self.slices} = {self.slice}"
-        return region.where(f"(key {in_slice} OR own_key != 0 AND own_key {in_slice})")
+        return region.where(f"(key {in_slice} OR own_key {in_slice})")
 
     def around(self, before: int, after: int) -> range:
         """Return the minutes from the first to the last one, and some minutes before and after them."""

@@ -37,7 +37,6 @@ from spanhouse_storage.columns import Columns, Names, columns_of
 from spanhouse_calls import statements
 from spanhouse_calls.distant_spans import DistantSpans, Unmatched
 from spanhouse_calls.groups import is_among, select_known
-from spanhouse_calls.nested_clients import MAX_LEVELS
 from spanhouse_calls.parts import ALL_IDS, Part
 from spanhouse_calls.regions import Region, array_sql
 from spanhouse_calls.roles import has_links, spans_in_roles
@@ -69,9 +68,8 @@ class SpanReader:
     lookback: how many minutes the calling span may start before the called span.
     traces: SQL query for the ids of the traces to read; None for all traces.
     parameters: values of the parameters in `traces`.
-    has_halves: whether `call_halves` must be read too. It has no new rows if all collectors use spanhouse-native.
     link_keys: the sorted keys to which span links in and around the part refer, if they are known.
-    native_spans: for each minute, how many spans of the part were read from `spans_v2`. Each counts in one slice.
+    spans_read: for each minute, how many spans of the part were read. Each counts in one slice.
     """
 
     read: Read
@@ -80,27 +78,18 @@ class SpanReader:
     lookback: int
     traces: str | None = None
     parameters: Mapping[str, Any] = field(default_factory=dict)
-    has_halves: bool = True
     link_keys: Keys | None = None
-    native_spans: Counter[int] = field(default_factory=Counter, init=False)
+    spans_read: Counter[int] = field(default_factory=Counter, init=False)
     distant: DistantSpans = field(init=False)
 
     def __post_init__(self) -> None:
         minutes = range(self.part.since, self.part.until)
         object.__setattr__(self, "distant", DistantSpans(self._columns, minutes, self.lookback))
 
-    async def find_halves(self) -> bool:
-        """Return whether `call_halves` has rows in any minute that this reader may read."""
-        reach = self.lookback * MAX_LEVELS
-        return bool(await self.select(statements.FIRST_HALF, Region(self.part.around(reach, reach))))
-
     async def with_link_keys(self, limit: int) -> Self:
         """Return a reader that searches other traces only for the spans that have links, if there are not too many."""
-        region = Region(self._callee_minutes())
-        tables = [await self.select(statements.LINK_KEYS, region, limit=limit + 1)]
-        if self.has_halves:
-            tables.append(await self.select(statements.HALF_KEYS, region, sides=Side.LINK, limit=limit + 1))
-        return replace(self, link_keys=await to_thread.run_sync(_sort_keys, tables, limit))
+        links = await self.select(statements.LINK_KEYS, Region(self._callee_minutes()), limit=limit + 1)
+        return replace(self, link_keys=await to_thread.run_sync(_sort_keys, [links], limit))
 
     async def sample_sizes(self, one_in: int, limit: int) -> Counter[tuple[int, int]]:
         """Estimate the spans of the part by minute and trace id, from one in so many. limit: for the sample."""
@@ -118,15 +107,13 @@ class SpanReader:
         await to_thread.run_sync(self._count, columns)
         if part.slices > 1 or has_links(columns):
             tables.append(await self._in_role(Side.LINK, statements.LINKS, region, limit=limit))
-        if self.has_halves:
-            tables.append(_as_spans(await self.select(statements.HALVES, region, limit=limit)))
         spans = await to_thread.run_sync(CallSpans.joined, tables)
         if part.slices == 1:
             return spans
         return spans[part.contains(spans.key) | ((spans.related != 0) & part.contains(spans.related))]
 
     async def segment_spans(self, segments: Collection[int] | None, limit: int) -> SegmentSpans:
-        """Read the spans that the part has in `spans_v2`.
+        """Read the spans that the part has in some segments.
 
         segments: their values of `arrived`, or None for all. Only with them are spans without a role in calls read.
         limit: if there are more spans, at least this many are read.
@@ -166,7 +153,7 @@ class SpanReader:
         callers, parents = [NO_SPANS], [NO_SPANS]
         for region, keys in await self.distant.regions(unmatched, Side.CALLER, self._caller_minutes()):
             searching = callees[np.isin(callees.key, keys)]
-            callers.append(await self._callers_in(region, searching, is_distant=True))
+            callers.append(await self._callers_in(region, searching))
             parents.append(await self._parents_in(region, searching[~np.isin(searching.key, callers[-1].key)]))
         return CallSpans.joined(callers), CallSpans.joined(parents)
 
@@ -186,13 +173,12 @@ class SpanReader:
             await self._with_keys(Side.CALLEE, region, linked),
             await self._with_keys(Side.LINK, region, keys if self._has_all_traces else linked),
         ]
-        read = partial(self._with_keys, is_distant=True)
         for region, region_keys in await self.distant.regions(callers, Side.CALLEE, minutes):
             region_keys = await self.select_callee_keys(region, region_keys)
             is_linked = is_among(region_keys, linked)
-            tables.append(await read(Side.CALLEE, share.select(region), region_keys[~is_linked]))
-            tables.append(await read(Side.CALLEE, region, region_keys[is_linked]))
-            tables.append(await read(Side.LINK, region, region_keys))
+            tables.append(await self._with_keys(Side.CALLEE, share.select(region), region_keys[~is_linked]))
+            tables.append(await self._with_keys(Side.CALLEE, region, region_keys[is_linked]))
+            tables.append(await self._with_keys(Side.LINK, region, region_keys))
         return CallSpans.joined(tables)
 
     async def callee_keys_nearby(self, limit: int) -> Keys | None:
@@ -205,11 +191,14 @@ class SpanReader:
         if self.traces or part.slices > 1 or part.share.ids != ALL_IDS:
             return None
         region = part.share.select(self._unread(Region(self._callee_minutes())))
-        return await self._callee_keys(region, limit, self.has_halves)
+        return await self.callee_keys_in(region, limit)
 
     async def callee_keys_in(self, region: Region, limit: int) -> Keys | None:
         """Return the sorted keys of all called spans and span links in a region, or None for more than `limit`."""
-        return await self._callee_keys(region, limit, has_halves=True)
+        tables = [await self.select(statements.CALLEE_KEYS, region, limit=limit + 1)]
+        if has_links(tables[0]):
+            tables.append(await self.select(statements.LINK_KEYS, region, limit=limit + 1))
+        return await to_thread.run_sync(_sort_keys, tables, limit)
 
     async def select_callee_keys(self, region: Region, keys: Keys) -> Keys:
         """Return those keys for which a region may have called spans. Only a reader with a cache can exclude some."""
@@ -219,13 +208,13 @@ class SpanReader:
         """Run one of `statements` for the spans of a region."""
         if not len(region.minutes):
             return {}
-        sql = statement.substitute(spans=region.spans, halves=region.halves, **arguments)
+        sql = statement.substitute(spans=region.spans, **arguments)
         return await self._columns(sql, self.parameters)
 
     @property
     def _searches_adjacent_first(self) -> bool:
         """Most calling spans are close, and the lookback of a busy minute has many spans."""
-        return not self.part.is_whole or max(self.native_spans.values(), default=0) >= _BUSY_MINUTE_SPANS
+        return not self.part.is_whole or max(self.spans_read.values(), default=0) >= _BUSY_MINUTE_SPANS
 
     @property
     def _region(self) -> Region:
@@ -259,8 +248,8 @@ class SpanReader:
             else region
         )
 
-    async def _callers_in(self, region: Region, callees: CallSpans, *, is_distant: bool = False) -> CallSpans:
-        read, share = partial(self._with_keys, Side.CALLER, is_distant=is_distant), self.part.share
+    async def _callers_in(self, region: Region, callees: CallSpans) -> CallSpans:
+        read, share = partial(self._with_keys, Side.CALLER), self.part.share
         if share.is_whole:
             return await read(region, callees.key)
         is_link = callees.side == Side.LINK
@@ -273,27 +262,15 @@ class SpanReader:
         traces = await to_thread.run_sync(array_sql, "FixedString(16)", callees.trace_id)
         keys = await to_thread.run_sync(array_sql, "UInt64", callees.key)
         region = self.part.share.select(region)
-        return _as_spans(await self.select(statements.PARENTS, region, traces=traces, keys=keys))
+        parents = await self.select(statements.PARENTS, region, traces=traces, keys=keys)
+        return CallSpans(**parents) if parents else NO_SPANS
 
-    async def _with_keys(self, side: Side, region: Region, keys: Keys, *, is_distant: bool = False) -> CallSpans:
-        """Read the spans with some keys in one role. is_distant: whether `find_halves` has not covered the region."""
+    async def _with_keys(self, side: Side, region: Region, keys: Keys) -> CallSpans:
+        """Read the spans with some keys in one role."""
         if not len(keys):
             return NO_SPANS
         keys_sql = await to_thread.run_sync(array_sql, "UInt64", keys)
-        spans = await self._in_role(side, statements.WITH_KEYS[side], region, keys=keys_sql)
-        if not self.has_halves and not is_distant:
-            return spans
-        halves = await self.select(statements.HALVES_WITH_KEYS, region, side=side, keys=keys_sql)
-        return CallSpans.joined([spans, _as_spans(halves)])
-
-    async def _callee_keys(self, region: Region, limit: int, has_halves: bool) -> Keys | None:
-        tables = [await self.select(statements.CALLEE_KEYS, region, limit=limit + 1)]
-        if has_links(tables[0]):
-            tables.append(await self.select(statements.LINK_KEYS, region, limit=limit + 1))
-        if has_halves:
-            sides = f"{Side.CALLEE}, {Side.LINK}"
-            tables.append(await self.select(statements.HALF_KEYS, region, sides=sides, limit=limit + 1))
-        return await to_thread.run_sync(_sort_keys, tables, limit)
+        return await self._in_role(side, statements.WITH_KEYS[side], region, keys=keys_sql)
 
     async def _in_role(self, side: Side, statement: Template, region: Region, **arguments: object) -> CallSpans:
         return await to_thread.run_sync(spans_in_roles, await self.select(statement, region, **arguments), side)
@@ -306,11 +283,7 @@ class SpanReader:
         if columns:
             rows = self.part.contains(columns["own_key"]) if self.part.slices > 1 else columns["sides"] != 0
             minutes, counts = np.unique(columns["minute"][rows], return_counts=True)
-            self.native_spans.update(dict(zip(minutes.tolist(), counts.tolist(), strict=True)))
-
-
-def _as_spans(columns: Columns) -> CallSpans:
-    return CallSpans(**columns) if columns else NO_SPANS
+            self.spans_read.update(dict(zip(minutes.tolist(), counts.tolist(), strict=True)))
 
 
 def _sort_keys(tables: Collection[Columns], limit: int) -> Keys | None:

@@ -64,29 +64,18 @@ class Region:
 
     @property
     def spans(self) -> str:
-        """The SQL condition for these spans in `spans_v2` or `all_spans`."""
+        """The SQL condition for these spans in `spans_v2`."""
         ranges = _ranges(np.clip(self.minutes, 0, None)) if self.has_gaps else [(self.since, self.until)]
         # ClickHouse uses the sorting key for ranges of times, but not for sets. With an end in whole seconds, it would
         # skip the parts whose first span is in the last second.
         in_ranges = " OR ".join(
             f"s.ts >= toDateTime({since}, 'UTC') AND s.ts < toDateTime64({until}, 9, 'UTC')" for since, until in ranges
         )
-        return self._join(f"({in_ranges})", minute="toStartOfMinute(s.ts)", is_exact=len(ranges) < _MAX_RANGES)
-
-    @property
-    def halves(self) -> str:
-        """The SQL condition for these spans in `call_halves`."""
-        in_range = f"s.minute >= toDateTime({self.since}, 'UTC') AND s.minute < toDateTime({self.until}, 'UTC')"
-        return self._join(in_range, minute="s.minute", is_exact=not self.has_gaps)
-
-    def _join(self, in_ranges: str, *, minute: str, is_exact: bool) -> str:
-        """is_exact: whether the ranges have no other minutes."""
-        conditions = [self.tenants, in_ranges]
-        if not is_exact:
-            conditions.append(f"{minute} IN ({times_sql(np.asarray(self.minutes))})")
+        conditions = [self.tenants, f"({in_ranges})"]
+        if len(ranges) >= _MAX_RANGES:  # joined ranges have other minutes too
+            conditions.append(f"toStartOfMinute(s.ts) IN ({times_sql(np.asarray(self.minutes))})")
         if self.arrivals is not None:
-            # The table `spans` stores no arrival, so `all_spans` has 0 for its rows.
-            conditions.append(f"toStartOfMinute(s.arrived) IN ({times_sql(np.append(self.arrivals, 0))})")
+            conditions.append(f"toStartOfMinute(s.arrived) IN ({times_sql(self.arrivals)})")
         return " AND ".join([*conditions, self.condition])
 
 

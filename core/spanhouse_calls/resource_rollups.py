@@ -1,4 +1,4 @@
-"""Rollups of calls and requests by resource and minute (schema/0032_resource_rollups.sql)."""
+"""Rollups of calls and requests by resource and minute (schema/service_map.sql)."""
 
 from dataclasses import replace
 

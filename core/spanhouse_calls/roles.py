@@ -1,6 +1,6 @@
-"""Conversion of spans from `spans_v2` to one row for each of their roles in calls, as `call_halves` stores them.
+"""Conversion of stored spans to one row for each of their roles in calls.
 
-The roles follow from the column `sides` (schema/0010_native_blocks.sql). ClickHouse takes longer to analyze the
+The roles follow from the column `sides` (native/src/traces/calls.rs). ClickHouse takes longer to analyze the
 expressions for them than to read a minute of spans, so it only computes the keys.
 """
 

@@ -1,7 +1,7 @@
 """Tables that store service map edges by minute, hour and day, and SQL that adds up their rows (docs/adr/0008).
 
 Each minute, hour or day is written with a version. Its rows are valid once the row that activates this version is
-stored, which is the last row of the same insert (schema/0011_edge_versions.sql).
+stored, which is the last row of the same insert (schema/service_map.sql).
 """
 
 from collections.abc import Mapping, Sequence
@@ -30,7 +30,6 @@ class EdgeTier:
     column: `minute`, `hour` or `day`, which is also the column with the start of this period.
     seconds: length of the period. edges: name of the table of edges.
     versions: name of the view of activated versions. The one with the greatest stamp is valid.
-    copies: name of the table in which processes of schema 5 look for versions.
     sorting: the SQL function of `column` by which the table of edges is sorted.
     first, last: SQL expressions for a row `e` of `edges`, which return a trace from its first and last minute.
     """
@@ -39,7 +38,6 @@ class EdgeTier:
     seconds: int
     edges: str
     versions: str
-    copies: str
     sorting: str
     first: str = "e.first"
     last: str = "e.last"
@@ -87,17 +85,10 @@ DURATION_SUMS = {
 
 _TRACE_OF_MINUTE = "(toUnixTimestamp(e.minute), e.typical.2)"
 MINUTES = EdgeTier(
-    "minute",
-    60,
-    "service_edges_1m",
-    "edge_versions_1m",
-    "edge_minutes",
-    "toStartOfHour",
-    first=_TRACE_OF_MINUTE,
-    last=_TRACE_OF_MINUTE,
+    "minute", 60, "service_edges_1m", "edge_versions_1m", "toStartOfHour", first=_TRACE_OF_MINUTE, last=_TRACE_OF_MINUTE
 )
-HOURS = EdgeTier("hour", 3600, "service_edges_1h", "edge_versions_1h", "edge_hours", "toStartOfDay")
-DAYS = EdgeTier("day", 86_400, "service_edges_1d", "edge_versions_1d", "edge_days", "toStartOfMonth")
+HOURS = EdgeTier("hour", 3600, "service_edges_1h", "edge_versions_1h", "toStartOfDay")
+DAYS = EdgeTier("day", 86_400, "service_edges_1d", "edge_versions_1d", "toStartOfMonth")
 
 EDGE_COLUMNS = {
     "minute": "UInt32",
@@ -111,7 +102,7 @@ EDGE_COLUMNS = {
 """Types of the columns that describe edges by minute."""
 _SCOPE_COLUMNS = {"environment": "String", "view": "UInt8", "workload_client": "String"}
 STORED_KEY = (*EDGE, *_SCOPE_COLUMNS)
-"""The columns in which the stored rows of a period differ (schema/0037_call_environments.sql)."""
+"""The columns in which the stored rows of a period differ."""
 CLIENT = "concat(client, workload_client)"
 """SQL for the client of a stored row."""
 MINUTE_COLUMNS = ("tenant", "version", *EDGE_COLUMNS, *_SCOPE_COLUMNS, "stamp", "announced")

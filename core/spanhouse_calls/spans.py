@@ -18,7 +18,7 @@ MODEL_PREFIX = "model:"
 """The start of the name of an external peer that is a language model."""
 
 MAX_DISPLACEMENT = 2 * MINUTE_S
-"""A span is displaced if its minute is further than this from that of its arrival (schema/0020_displaced_spans.sql)."""
+"""A span is displaced if its minute is further than this from that of its arrival."""
 
 _MAX_CLOCK_SKEW = 5
 # Span links can form chains of any length. Matching all spans is cheaper than following a longer one.
@@ -26,7 +26,7 @@ _MAX_CHAIN = 32
 
 
 class Side(IntEnum):
-    """Role of a span in a call, as stored in the column `side` of the table call_halves."""
+    """Role of a span in a call."""
 
     CALLER = 1
     CALLEE = 2

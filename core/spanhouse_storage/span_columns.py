@@ -1,4 +1,4 @@
-"""Values that follow from several columns of a stored span (schema/0019_long_and_nested_spans.sql).
+"""Values that follow from several columns of a stored span (schema/traces.sql).
 
 The functions return SQL. prefix: the alias of the table with a dot, such as `s.`.
 """
@@ -138,4 +138,4 @@ CLIENT_ERROR = f"""multiIf(
             'UNAUTHENTICATED'],
         [400, 400, 404, 404, 409, 409, 403, 403, 429, 429, 400, 400, 409, 409, 400, 400, 401, 401],
         0))::UInt16"""
-"""The key under which a span counts in the column `client_errors`, or 0 (schema/0029_client_errors.sql)."""
+"""The key under which a span counts in the column `client_errors`, or 0 (schema/traces.sql)."""

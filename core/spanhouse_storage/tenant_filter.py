@@ -18,10 +18,7 @@ class TenantFilter:
         self._columns: dict[str, str] = {}
 
     def settings(self, client: Client, sql: str, tenant: str | None) -> dict[str, str]:
-        """Return the settings for a query and its subqueries. tenant: None for all. Raises ClickHouseError.
-
-        A view or Merge table is filtered by its own column: filters of the tables behind a Merge table have no effect.
-        """
+        """Return the settings for a query and its subqueries. tenant: None for all. Raises ClickHouseError."""
         if tenant is None:
             return {}
         if not self._columns:

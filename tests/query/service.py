@@ -19,14 +19,14 @@ class Service:
         self.client = client
         self.folder = folder
 
-    def feed(self, requests, *, tenant, received_at=None, use_views=False):
+    def feed(self, requests, *, tenant, received_at=None):
         """Store export requests as one segment."""
         bodies = [request.SerializeToString() for request in requests]
         if not bodies:
             return
         segment = self.folder / secrets.token_hex(8)
         segment.write_bytes(b"".join(frame(body, tenant=tenant, received_at=received_at) for body in bodies))
-        self.store.insert_segment(segment, segment.name, use_views=use_views)
+        self.store.insert_segment(segment, segment.name)
         segment.unlink()
 
     def response(self, path, parameters=None, *, tenant="default", accept="*/*"):

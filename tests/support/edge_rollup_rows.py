@@ -16,7 +16,7 @@ _ORDER = "ORDER BY at, client, client_type, server, server_type, connection"
 MINUTE_ROWS = f"""
 {_COLUMNS}
 WHERE tenant = {{tenant:String}} AND stamp = 0
-    AND (tenant, minute, version) IN (SELECT tenant, minute, max(version) FROM edge_minutes GROUP BY tenant, minute)
+    AND (tenant, minute, version) IN (SELECT tenant, minute, max(version) FROM edge_versions_1m GROUP BY tenant, minute)
 {_ORDER}
 """
 
@@ -60,7 +60,7 @@ ORDER BY at, client, client_type, server, server_type, connection
 SELECT {SUMS} FROM service_edges_1m AS e
 WHERE tenant = {{tenant:String}} AND stamp = 0
     AND (minute, version) IN (
-        SELECT minute, max(version) FROM edge_minutes WHERE tenant = {{tenant:String}} GROUP BY minute)
+        SELECT minute, max(version) FROM edge_versions_1m WHERE tenant = {{tenant:String}} GROUP BY minute)
     AND toUnixTimestamp(minute) < intDiv({settled}, {self.seconds}) * {self.seconds}
 GROUP BY client, client_type, server, server_type, connection,
     intDiv(toUnixTimestamp(minute), {self.seconds}) * {self.seconds} AS at
@@ -76,6 +76,6 @@ SUMS = (
         for view in ("client_ns", "server_ns", "gap_ns")
     )
 )
-HOUR_TIER = CoarseTier("hour", 3600, "service_edges_1h", "edge_hours")
-DAY_TIER = CoarseTier("day", 86_400, "service_edges_1d", "edge_days")
+HOUR_TIER = CoarseTier("hour", 3600, "service_edges_1h", "edge_versions_1h")
+DAY_TIER = CoarseTier("day", 86_400, "service_edges_1d", "edge_versions_1d")
 COARSE_TIERS = (HOUR_TIER, DAY_TIER)

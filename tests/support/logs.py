@@ -78,13 +78,12 @@ def store_logs(
     *requests: ExportLogsServiceRequest,
     tenant: str = "default",
     received_at: int | None = None,
-    use_views: bool = False,
 ) -> None:
     """Insert requests as one segment, as the collector does."""
     with tempfile.TemporaryDirectory() as directory:
         path = Path(directory, uuid.uuid4().hex)
         path.write_bytes(logs_segment(requests, tenant=tenant, received_at=received_at))
-        store.insert_segment(path, path.name, engine.LOGS, use_views=use_views)
+        store.insert_segment(path, path.name, engine.LOGS)
 
 
 def _count(request: ExportLogsServiceRequest) -> int:

@@ -58,7 +58,7 @@ GROUP BY key, minute
 _SPANS_SQL = """
 SELECT [{groups}]::Array(String) AS groups, adjusted_count AS weight,
     intDiv({start} + duration, 60000000000)::Int64 * 60000 AS minute
-FROM all_spans
+FROM spans_v2
 WHERE {where} AND duration <= {{max_duration:UInt64}} AND minute >= {{first_minute:Int64}} AND minute < {{until:Int64}}
 LIMIT 1 BY trace_id, span_id, kind
 """

@@ -1,4 +1,4 @@
-"""Reading and writing of the tables `alert_changes` and `alert_acts`, which schema/0012_alerting.sql describes."""
+"""Reading and writing of the tables `alert_changes` and `alert_acts`, which schema/state.sql describes."""
 
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence

@@ -63,7 +63,7 @@ SELECT * FROM
         peer_type = 'database' AS is_database, toUnixTimestamp64Nano(ts) AS at, {_REASON},
         left({first_attribute(("db.response.status_code", *HTTP_STATUS_KEYS, *RPC_STATUS_KEYS))}, 20) AS code,
         upper(code) NOT IN ('', '0', '4', '14', 'DEADLINE_EXCEEDED', 'UNAVAILABLE') AS has_status
-    FROM all_spans PREWHERE {SPANS_IN_RANGE} AND {IS_ERROR} AND peer != '' AND kind NOT IN ('server', 'consumer') AND %s
+    FROM spans_v2 PREWHERE {SPANS_IN_RANGE} AND {IS_ERROR} AND peer != '' AND kind NOT IN ('server', 'consumer') AND %s
     LIMIT 10000
 )
 ORDER BY cityHash64(at)
@@ -78,7 +78,7 @@ FROM
 (
     SELECT service::String AS name, {_HOST} AS host, count() OVER (PARTITION BY name) AS hosts,
         max(attributes['k8s.node.name'] != '') AS is_node,
-        max(id IN (SELECT resource_id FROM all_spans WHERE {SPANS_IN_RANGE})) AS is_alive
+        max(id IN (SELECT resource_id FROM spans_v2 WHERE {SPANS_IN_RANGE})) AS is_alive
     FROM resources WHERE {SENDERS_OF_RANGE} AND %s
     GROUP BY name, host
 )

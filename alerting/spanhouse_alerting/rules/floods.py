@@ -71,7 +71,7 @@ FROM
         max({_IS_PRIVATE}) AS is_private, max(NOT is_latest) AS has_history,
         countIf(is_latest) AS stored, sumIf(adjusted_count, is_latest) AS latest,
         sumIf(adjusted_count, has({{calm_minutes:Array(UInt32)}}, span_minute)) AS calm
-    FROM all_spans
+    FROM spans_v2
     WHERE tenant = {{tenant:String}} AND service = {{service:String}} AND {_IS_FROM_CLIENT} AND {IS_ENTRY} AND (%s)
     GROUP BY if(network = '::', address, concat(network, '/64')) AS source
 )
@@ -86,7 +86,7 @@ class FloodCounter:
     def __init__(self, queries: TenantQueries) -> None:
         self._queries = queries
         self._skipped_minutes = range(0)
-        self._watch = TableWatch(queries.store, "spans", "spans_v2")
+        self._watch = TableWatch(queries.store, "spans_v2")
         self._flooded_services: set[str] = set()
 
     async def update(self, now: int, query_offset: int) -> None:

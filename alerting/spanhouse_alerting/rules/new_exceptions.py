@@ -54,7 +54,7 @@ FROM
                     events),
                 ''))) AS type,
             ts
-        FROM all_spans
+        FROM spans_v2
         WHERE {SPANS_IN_RANGE} AND service = {{service:String}} AND resource_id NOT IN (
             SELECT id FROM resources {_ELSEWHERE}
         )%s
@@ -101,7 +101,7 @@ class NewExceptionCounter:
     def __init__(self, queries: TenantQueries) -> None:
         self._queries = queries
         self._minute: int | None = None
-        self._watch = TableWatch(queries.store, "spans", "spans_v2")
+        self._watch = TableWatch(queries.store, "spans_v2")
         self._is_settled = False  # whether there is no release, and no span has arrived for a minute
 
     async def update(self, now: int) -> None:

@@ -35,7 +35,7 @@ GROUP BY tenant, name, namespace ORDER BY since LIMIT {2 * MAX_CLAIMS}
 """  # noqa: S608
 # Resources of metrics claim nothing. Only the last spans are read, because there can be billions.
 _SENDS_SPANS = """id IN (
-    SELECT resource_id FROM all_spans WHERE ts >= toDateTime({newest:Int64}, 'UTC') - INTERVAL 1 HOUR)"""
+    SELECT resource_id FROM spans_v2 WHERE ts >= toDateTime({newest:Int64}, 'UTC') - INTERVAL 1 HOUR)"""
 
 
 class Claim(NamedTuple):

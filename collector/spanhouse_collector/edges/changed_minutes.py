@@ -1,8 +1,8 @@
 """Search for the minutes in which new spans change the edges of the service map.
 
 New spans change their own minutes, and those of the other spans of their calls. Only published minutes that do not wait
-for the rollup anyway are searched for the latter. Keys in `spans_v2` are computed while reading, so a search by trace
-id comes first. It usually shows that there is nothing to find.
+for the rollup anyway are searched for the latter. Keys are computed while reading, so a search by trace id comes
+first. It usually shows that there is nothing to find.
 """
 
 # ruff: noqa: S608 - only constants are inserted into statements
@@ -22,22 +22,12 @@ from spanhouse_collector.edges.units import Unit
 _END_OF_TIME = 2**32 * 1000
 _UNTIL = "fromUnixTimestamp64Milli({until:Int64}, 'UTC')"
 _ARRIVALS = f"""
-SELECT tenant, toUnixTimestamp(minute) AS start, sum(spans) AS spans
-FROM
-(
-    SELECT tenant, minute, call_spans AS spans FROM arrivals
-    WHERE stored BETWEEN {WATERMARK} AND {_UNTIL} AND call_spans > 0
-    UNION ALL
-    SELECT tenant, minute, 1 AS spans FROM call_halves WHERE arrived BETWEEN {WATERMARK} AND {_UNTIL}
-)
+SELECT tenant, toUnixTimestamp(minute) AS start, sum(call_spans) AS spans FROM arrivals
+WHERE stored BETWEEN {WATERMARK} AND {_UNTIL} AND call_spans > 0
 GROUP BY tenant, start
 """
 
-_SOURCES = Template(f"""
-SELECT 'halves' AS source FROM call_halves AS s WHERE $halves LIMIT 1
-UNION ALL
-SELECT 'links' FROM spans_v2 AS s WHERE $spans AND {HAS_LINKS} LIMIT 1
-""")
+_ANY_LINK = Template(f"SELECT 1 FROM spans_v2 AS s WHERE $spans AND {HAS_LINKS} LIMIT 1")
 _OWN_TRACES = f"""
 SELECT s.trace_id AS trace_id FROM spans_v2 AS s WHERE $new_spans AND s.arrived IN ({NEW_SEGMENTS}) AND s.sides != 0
 """
@@ -108,21 +98,18 @@ class ChangedMinutes(KeySearch):
     ) -> set[Unit]:
         """Return the published minutes that are not due, and that new spans from `first` to `last` change."""
         new, around = _region(first, last), _region(first - self._lookback, last + self._lookback)
-        new_spans = {"new_spans": new.spans, "new_halves": new.halves}
         parameters = {"tenants": tenants, "watermark": watermark}
         candidates = (await self._read_published(tenants, around)).difference(due)
         if not candidates:
             return candidates
-        rows = await self._rows(_SOURCES.substitute(halves=around.halves, spans=around.spans), tenants=tenants)
-        sources = {row["source"] for row in rows}
-        if "halves" not in sources:
-            statement = _WITH_LINKED_TRACES if "links" in sources else _WITH_OWN_TRACES
-            with_new_traces = await self._search(statement.substitute(new_spans, spans=around.spans), parameters)
-            candidates &= with_new_traces
-            shared = [start for _, start in with_new_traces]
-            around = _region(min(shared, default=first), max(shared, default=last))
+        has_links = bool(await self._rows(_ANY_LINK.substitute(spans=around.spans), tenants=tenants))
+        statement = _WITH_LINKED_TRACES if has_links else _WITH_OWN_TRACES
+        with_new_traces = await self._search(statement.substitute(new_spans=new.spans, spans=around.spans), parameters)
+        candidates &= with_new_traces
         if candidates:
-            candidates &= await self._search(_WITH_NEW_KEYS.substitute(new_spans | rows_in(around)), parameters)
+            starts = [start for _, start in with_new_traces]
+            rows = rows_in(_region(min(starts), max(starts)))
+            candidates &= await self._search(_WITH_NEW_KEYS.substitute(rows, new_spans=new.spans), parameters)
         return candidates
 
     async def _search(self, sql: str, parameters: dict[str, Any]) -> set[Unit]:

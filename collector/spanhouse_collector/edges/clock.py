@@ -16,7 +16,7 @@ from spanhouse_collector.background_job import DatabaseTask
 
 VERSIONS_PER_MS = 1000
 MINUTE_VERSION_OFFSET = 1 << 48
-"""Collectors of schema 5 do not read `spans_v2`. So their versions of a minute must lose, even if they are later."""
+"""Stored versions of minutes contain this number, and new ones must be higher."""
 
 _NOW = "SELECT toUnixTimestamp64Milli(now64(3)) AS now"
 

@@ -24,13 +24,12 @@ WHERE tenant = {tenant:String} AND s.minute > toDateTime({first:Int64}, 'UTC')
     AND arrayExists(m -> m >= toInt64(start_minute) - {lookback:UInt32} AND m < toInt64(s.minute) - {lookback:UInt32},
         {minutes:Array(Int64)})
 """
-# Spans that are no callers can be parents too. The table `spans` stores no arrival, so all its rows count as new.
+# Spans that are no callers can be parents too.
 _NEW_KEYS_AND_PARENTS = Template(f"""
 {NEW_KEYS}
 UNION ALL
-SELECT {OWN_KEY} AS key FROM all_spans AS s
-WHERE $new_spans AND s.kind NOT IN ('client', 'producer') AND key {IN_SLICE}
-    AND (toUnixTimestamp(s.arrived) = 0 OR s.arrived IN ({NEW_SEGMENTS}))
+SELECT {OWN_KEY} AS key FROM spans_v2 AS s
+WHERE $new_spans AND s.kind NOT IN ('client', 'producer') AND key {IN_SLICE} AND s.arrived IN ({NEW_SEGMENTS})
 """)  # noqa: S608 - only constants are inserted
 _WITH_KEYS = Template("""
 SELECT DISTINCT minute FROM $callers WHERE key IN ($keys)
@@ -91,7 +90,7 @@ class DisplacedMinutes(KeySearch):
             return set()
         new = Region(sorted(new_spans))
         # On shards, the time to plan nested subqueries grows exponentially. So the keys are read first.
-        sql = _NEW_KEYS_AND_PARENTS.substitute(new_spans=new.spans, new_halves=new.halves)
+        sql = _NEW_KEYS_AND_PARENTS.substitute(new_spans=new.spans)
         slices = sum(new_spans.values()) // _SPANS_PER_SLICE + 1
         changed_minutes = set[Unit]()
         for number in range(slices):

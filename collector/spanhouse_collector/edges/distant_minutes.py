@@ -27,9 +27,6 @@ FROM
     SELECT tenant, minute, toStartOfMinute(arrived) AS other, false AS is_long, spans, a.stored AS stored
     FROM arrivals AS a WHERE a.stored >= {_SINCE} - toIntervalSecond({{lookback:UInt32}}) AND {IS_DISPLACED}
     UNION ALL
-    SELECT tenant, minute, toStartOfMinute(arrived), false, spans, arrived FROM displaced_spans
-    WHERE arrived >= {_SINCE} - toIntervalSecond({{lookback:UInt32}})
-    UNION ALL
     SELECT tenant, minute, start_minute, true, 0, l.stored FROM long_spans AS l
     WHERE l.stored >= {_SINCE} AND start_minute < minute
 ) AS c

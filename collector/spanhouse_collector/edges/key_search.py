@@ -35,16 +35,14 @@ IN_SLICE = "% {slices:UInt32} = {slice:UInt32}"
 NEW_KEYS = f"""
 SELECT key FROM
 (
-    SELECT s.key AS key FROM call_halves AS s WHERE $new_halves AND s.arrived >= {WATERMARK}
-    UNION ALL
-    SELECT {OWN_KEY} FROM spans_v2 AS s WHERE $new_spans AND s.arrived IN ({NEW_SEGMENTS}) AND {IS_CALLER}
+    SELECT {OWN_KEY} AS key FROM spans_v2 AS s WHERE $new_spans AND s.arrived IN ({NEW_SEGMENTS}) AND {IS_CALLER}
     UNION ALL
     SELECT {PARENT_KEY} FROM spans_v2 AS s WHERE $new_spans AND s.arrived IN ({NEW_SEGMENTS}) AND {IS_CALLEE}
     UNION ALL
     SELECT {LINK_KEY} FROM {EACH_LINK} WHERE $new_spans AND s.arrived IN ({NEW_SEGMENTS}) AND {HAS_LINKS}
 )
 WHERE key {IN_SLICE}"""
-"""A slice of the keys of new spans. new_spans, new_halves: the conditions of the Region of their minutes."""
+"""A slice of the keys of new spans. new_spans: the condition of the Region of their minutes."""
 
 _PUBLISHED = f"""
 SELECT DISTINCT tenant, toUnixTimestamp(minute) AS start FROM edge_versions_1m
@@ -55,8 +53,7 @@ _OUTER_CLIENTS = Template("SELECT DISTINCT key FROM $called WHERE related != 0 A
 
 def rows_in(region: Region) -> dict[str, str]:
     """Return the arguments `callers` and `called` of a statement: subqueries for the spans of a region."""
-    conditions = {"spans": region.spans, "halves": region.halves}
-    return {"callers": CALLER_ROWS.substitute(conditions), "called": CALLED_ROWS.substitute(conditions)}
+    return {"callers": CALLER_ROWS.substitute(spans=region.spans), "called": CALLED_ROWS.substitute(spans=region.spans)}
 
 
 class KeySearch(DatabaseTask):

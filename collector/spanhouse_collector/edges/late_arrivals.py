@@ -14,28 +14,14 @@ from spanhouse_storage import QueryLimits, Store
 from spanhouse_collector.background_job import DatabaseTask
 
 _MAX_LAG_MS = 60 * MINUTE_MS
-_MAX_LAG_OF_VIEWS_MS = 2 * MINUTE_MS  # `call_halves` has a row for each span, so counting costs far more
-
-
-def _period(column: str) -> str:
-    return f"roundDown(toUnixTimestamp64Milli({column}), {{starts:Array(Int64)}})"
-
-
-def _since(column: str) -> str:
-    return f"{column} >= fromUnixTimestamp64Milli({{since:Int64}}, 'UTC')"
-
-
-_BLOCKS = f"""
-SELECT {_period("stored")} AS start, sum(call_spans) AS spans FROM arrivals WHERE {_since("stored")} GROUP BY start
-"""
-_VIEWS = f"""
-SELECT {_period("arrived")} AS start, count() AS spans FROM call_halves WHERE {_since("arrived")} GROUP BY start
-"""
-_SEGMENTS = f"arrivals WHERE {_since('stored')} AND {_period('stored')} IN {{selected:Array(Int64)}}"
+_PERIOD = "roundDown(toUnixTimestamp64Milli(stored), {starts:Array(Int64)})"
+_IS_RECENT = "stored >= fromUnixTimestamp64Milli({since:Int64}, 'UTC')"
+_COUNTS = f"SELECT {_PERIOD} AS start, sum(call_spans) AS spans FROM arrivals WHERE {_IS_RECENT} GROUP BY start"
+_SEGMENTS = f"arrivals WHERE {_IS_RECENT} AND {_PERIOD} IN {{selected:Array(Int64)}}"
 _INCOMPLETE = f"""
 SELECT DISTINCT max(period) AS start FROM
 (
-    SELECT arrived, {_period("stored")} AS period, toInt64(call_spans) AS missing FROM {_SEGMENTS}
+    SELECT arrived, {_PERIOD} AS period, toInt64(call_spans) AS missing FROM {_SEGMENTS}
     UNION ALL
     SELECT arrived, 0, -toInt64(count()) FROM spans_v2
     WHERE sides != 0 AND toStartOfMinute(ts) IN (SELECT minute FROM {_SEGMENTS})
@@ -55,17 +41,16 @@ class LateArrivals(DatabaseTask):
     def __init__(self, store: Store, limits: QueryLimits) -> None:
         super().__init__(store, limits)
         self._starts: tuple[int, ...] = ()
-        self._blocks, self._views = Counter[int](), Counter[int]()
+        self._counts = Counter[int]()
         self._incomplete = frozenset[int]()  # periods with announced spans that could not be read
-        self._unconfirmed: tuple[tuple[int, ...], Counter[int], Counter[int], frozenset[int]]
+        self._unconfirmed: tuple[tuple[int, ...], Counter[int], frozenset[int]]
 
     async def resume(self, watermark: int, counted_since: int, counted_spans: int) -> None:
         """Continue after the process that saved the result of `summarize`."""
         starts = (*range(counted_since or watermark, watermark, MINUTE_MS), watermark)
-        blocks = await self._count(_BLOCKS, starts, starts[0])
-        views = await self._count(_VIEWS, starts, watermark - _MAX_LAG_OF_VIEWS_MS)
-        self._starts, self._views, self._incomplete = starts[:-1], views, frozenset()
-        self._blocks = blocks if blocks.total() <= counted_spans else Counter()
+        counts = await self._count(starts)
+        self._starts, self._incomplete = starts[:-1], frozenset()
+        self._counts = counts if counts.total() <= counted_spans else Counter()
 
     async def rewind(self, watermark: int, now: int) -> int:
         """Return the time from which spans are new: the watermark, or earlier if there are late ones."""
@@ -75,29 +60,27 @@ class LateArrivals(DatabaseTask):
             *range(max(watermark, since), now, MINUTE_MS),
             now,
         )
-        blocks = await self._count(_BLOCKS, starts, starts[0])
-        views = await self._count(_VIEWS, starts, watermark - _MAX_LAG_OF_VIEWS_MS)
-        new_blocks = (blocks - self._blocks).keys()
+        counts = await self._count(starts)
+        grown_periods = (counts - self._counts).keys()
         was_incomplete = self._incomplete.intersection(starts)
-        incomplete = await self._find_incomplete(starts, sorted(was_incomplete.union(new_blocks)))
-        self._unconfirmed = starts[:-1], blocks, views, incomplete
-        return min((watermark, *new_blocks, *(views - self._views), *(was_incomplete - incomplete)))
+        incomplete = await self._find_incomplete(starts, sorted(was_incomplete.union(grown_periods)))
+        self._unconfirmed = starts[:-1], counts, incomplete
+        return min((watermark, *grown_periods, *(was_incomplete - incomplete)))
 
     def confirm(self) -> None:
         """Record that the spans of the last `rewind` were handled."""
-        self._starts, blocks, views, self._incomplete = self._unconfirmed
-        self._blocks = Counter({start: max(blocks[start], self._blocks[start]) for start in self._starts})
-        self._views = Counter({start: max(views[start], self._views[start]) for start in self._starts})
+        self._starts, counts, self._incomplete = self._unconfirmed
+        self._counts = Counter({start: max(counts[start], self._counts[start]) for start in self._starts})
 
     def summarize(self, watermark: int) -> dict[str, int]:
         """Return the arguments of `resume`. With missing spans, the count is too low for any later one to match."""
         starts = [start for start in self._starts if start < watermark]
-        spans = sum(self._blocks[start] for start in starts) if self._incomplete.isdisjoint(starts) else -1
+        spans = sum(self._counts[start] for start in starts) if self._incomplete.isdisjoint(starts) else -1
         return {"counted_since": min(starts, default=watermark), "counted_spans": spans}
 
-    async def _count(self, sql: str, starts: tuple[int, ...], since: int) -> Counter[int]:
+    async def _count(self, starts: tuple[int, ...]) -> Counter[int]:
         """Return the spans of the periods between the starts."""
-        rows = await self._rows(sql, starts=list(starts), since=max(since, starts[0]))
+        rows = await self._rows(_COUNTS, starts=list(starts), since=starts[0])
         return Counter({row["start"]: row["spans"] for row in rows if row["start"] != starts[-1]})
 
     async def _find_incomplete(self, starts: tuple[int, ...], selected: list[int]) -> frozenset[int]:

@@ -24,7 +24,7 @@ SELECT trace_id, intDiv({start_ns("s.")}, {MINUTE_NS}) * {MINUTE_S} AS start, to
     arrayJoin(arrayPushBack(
         arrayMap((trace, span) -> cityHash64(trace, span), s.links.trace_id, s.links.span_id),
         cityHash64(trace_id, parent_span_id))) AS caller_key
-FROM all_spans AS s
+FROM spans_v2 AS s
 WHERE $spans AND bitShiftLeft(minute, 32) + start IN ($periods)
 """)  # noqa: S608 - only constants are inserted
 # Siblings and steps in the same service change nothing, and can be in each minute of a long job.

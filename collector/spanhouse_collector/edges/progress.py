@@ -11,16 +11,14 @@ from spanhouse_collector.edges.late_arrivals import LateArrivals
 # Longer than a minute waits for its spans.
 _MAX_LIVE_SECONDS = 15 * MINUTE_S
 
-# Collectors of schema 5 save their progress with the id 1. It does not cover `arrivals`.
 _WATERMARK = """
-SELECT id, toUnixTimestamp64Milli(watermark) AS watermark, version, counted_since, counted_spans,
+SELECT toUnixTimestamp64Milli(watermark) AS watermark, version, counted_since, counted_spans,
     toUnixTimestamp(settled) AS settled
-FROM edge_progress FINAL ORDER BY id DESC LIMIT 1
+FROM edge_progress ORDER BY version DESC LIMIT 1
 """
-_FIRST_ARRIVAL = "SELECT toUnixTimestamp64Milli(stored) AS watermark FROM arrivals ORDER BY stored LIMIT 1"
 _SAVE_PROGRESS = """
-INSERT INTO edge_progress (id, watermark, settled, version, counted_since, counted_spans)
-SELECT 2, fromUnixTimestamp64Milli({watermark:Int64}, 'UTC'), toDateTime({settled:Int64}, 'UTC'), {version:UInt64},
+INSERT INTO edge_progress (watermark, settled, version, counted_since, counted_spans)
+SELECT fromUnixTimestamp64Milli({watermark:Int64}, 'UTC'), toDateTime({settled:Int64}, 'UTC'), {version:UInt64},
     {counted_since:Int64}, {counted_spans:Int64}
 """
 
@@ -49,9 +47,7 @@ class Progress(DatabaseTask):
         progress = rows[0]
         self._published_until = progress["settled"]
         self._clock.version_time = max(self._clock.version_time, progress["version"])
-        if progress["id"] == 1:
-            rows += await self._rows(_FIRST_ARRIVAL)
-        watermark: int = min(row["watermark"] for row in rows)
+        watermark: int = progress["watermark"]
         if not self._store.is_embedded:
             await self._late.resume(watermark, progress["counted_since"], progress["counted_spans"])
         await backlog.resume(watermark, now)

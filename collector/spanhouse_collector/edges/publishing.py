@@ -15,11 +15,6 @@ from spanhouse_collector.edges.peer_names import PeerNames
 from spanhouse_collector.edges.resources import ResourceRollup
 from spanhouse_collector.edges.task_results import TaskResult
 
-_COPY_VERSIONS = """
-INSERT INTO edge_minutes (tenant, minute, version, is_copy)
-SELECT {tenant:String}, toDateTime(arrayJoin({minutes:Array(UInt32)}), 'UTC'), {version:UInt64}, true
-"""
-
 
 class Publisher(DatabaseTask):
     """Does what needs the counts of whole minutes: learns addresses, joins rare peers, and activates the edges."""
@@ -45,7 +40,6 @@ class Publisher(DatabaseTask):
         # One block has the edges of all tasks and the rows that activate them, so no reader sees a part of a minute.
         rows = await to_thread.run_sync(encode_minutes, [edges], minutes, tenant, version)
         await self._store.queries.insert("service_edges_1m", MINUTE_COLUMNS, rows, limits=self._limits)
-        await self._execute(_COPY_VERSIONS, tenant=tenant, version=version, minutes=minutes)
         return matched
 
     async def _budget_of(self, tenant: str, time: int, now: int) -> PeerBudget:

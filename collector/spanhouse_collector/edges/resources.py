@@ -26,7 +26,7 @@ MAX_EDGES = 20_000
 _REQUESTS = f"""
 SELECT tenant, toStartOfMinute(ts)::DateTime('UTC') AS minute, {{version:UInt64}} AS version, service, resource_id,
     count() AS spans, {request_measures()}
-FROM all_spans
+FROM spans_v2
 WHERE tenant = {{tenant:String}}
     AND ts >= toDateTime64({{since:Int64}}, 9, 'UTC') AND ts < toDateTime64({{until:Int64}}, 9, 'UTC')
 GROUP BY tenant, minute, service, resource_id

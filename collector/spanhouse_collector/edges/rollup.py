@@ -31,7 +31,6 @@ from spanhouse_collector.internal_telemetry.slow_spans import trace_if_slow
 # A search for changed minutes reads all spans of `lookback`, however few are new, and costs as much as several inserts.
 # While more spans than this arrive between two steps, it waits until a minute is due.
 _MANY_SPANS = 50
-_ARRIVAL_TABLES = ("arrivals", "call_halves", "long_spans", "displaced_spans")
 # Without new spans, a step only declares empty minutes as settled, which shortens the part that queries have to match.
 _QUIET_SECONDS = 10 * MINUTE_S
 
@@ -73,7 +72,7 @@ class EdgeRollup(BackgroundJob):
         self._progress = Progress(self._store, self._limits, self._clock)
         self._backlog = Backlog(self._store, self._limits, self._config, self._metrics)
         self._publisher = Publisher(self._store, self._limits)
-        self._watch = TableWatch(self._store, *_ARRIVAL_TABLES)
+        self._watch = TableWatch(self._store, "arrivals", "long_spans")
         self._postponed_spans = 0
         self._active_until = 0
 
@@ -184,7 +183,7 @@ class EdgeRollup(BackgroundJob):
         published = []
         async with aclosing(self._dispatcher.results(plans)) as results:
             async for plan, result in results:
-                if starts := announced.select_ready(plan.window, plan.announced, result.native_spans, now):
+                if starts := announced.select_ready(plan.window, plan.announced, result.spans_read, now):
                     edges = await self._publisher.publish(plan.window.tenant, starts, result, version=version, now=now)
                     minutes = [(plan.window.tenant, start) for start in starts]
                     self._backlog.finish(minutes, edges.incomplete, now)

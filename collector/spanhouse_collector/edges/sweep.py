@@ -17,26 +17,20 @@ class EdgeSweep(DatabaseTask):
     """
 
     async def delete_edges(self, tier: EdgeTier, version: int) -> None:
-        unit = f"tenant, {tier.column}"
-        is_settled = f"({unit}) NOT IN (SELECT {unit} FROM {tier.versions} WHERE version >= {{version:UInt64}})"
-        await self._delete(tier, tier.edges, is_settled, version)
-
-    async def delete_copies(self, tier: EdgeTier, version: int) -> None:
-        await self._delete(tier, tier.copies, "true", version)
-
-    async def _delete(self, tier: EdgeTier, table: str, condition: str, version: int) -> None:
-        rows = await self._rows(_replaced_sql(tier, table, condition), version=version)
+        rows = await self._rows(_replaced_sql(tier), version=version)
         values = [f"({literal(row['tenant'])}, {row['start']}, {row['version']})" for row in rows]
         for first in range(0, len(values), _VERSIONS_PER_STATEMENT):
             selected = ", ".join(values[first : first + _VERSIONS_PER_STATEMENT])
             key = f"(tenant, toUnixTimestamp({tier.column}), version)"
-            await self._execute(f"DELETE FROM {table} WHERE {key} IN [{selected}]")
+            await self._execute(f"DELETE FROM {tier.edges} WHERE {key} IN [{selected}]")
 
 
-def _replaced_sql(tier: EdgeTier, table: str, condition: str) -> str:
+def _replaced_sql(tier: EdgeTier) -> str:
     unit = f"tenant, {tier.column}"
     return f"""
-SELECT DISTINCT tenant, toUnixTimestamp({tier.column}) AS start, version FROM {table}
-WHERE version < {{version:UInt64}} AND {condition} AND ({unit}, version) NOT IN (
-    SELECT {unit}, argMax(version, (v.stamp, version)) FROM {tier.versions} AS v GROUP BY {unit})
+SELECT DISTINCT tenant, toUnixTimestamp({tier.column}) AS start, version FROM {tier.edges}
+WHERE version < {{version:UInt64}}
+    AND ({unit}) NOT IN (SELECT {unit} FROM {tier.versions} WHERE version >= {{version:UInt64}})
+    AND ({unit}, version) NOT IN (
+        SELECT {unit}, argMax(version, (v.stamp, version)) FROM {tier.versions} AS v GROUP BY {unit})
 """

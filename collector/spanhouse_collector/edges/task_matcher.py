@@ -51,5 +51,5 @@ class TaskMatcher(DatabaseTask):
             async for part in parts:
                 result = await to_thread.run_sync(result.add, await TaskResult.build(part))
                 del part  # the next one needs its memory
-        self._metrics.edge_spans.inc(result.native_spans.total())
+        self._metrics.edge_spans.inc(result.spans_read.total())
         return result

@@ -28,13 +28,13 @@ class TaskResult:
     """What some calls add up to.
 
     edges, resource_edges: a row for each minute and edge, between services and between their resources.
-    answers: who answered the calls to each address. native_spans: number of spans from `spans_v2`, by minute.
+    answers: who answered the calls to each address. spans_read: their number by minute.
     """
 
     edges: EdgeTable = NO_EDGES
     resource_edges: EdgeTable = NO_EDGES
     answers: Counter[Answer] = field(default_factory=Counter)
-    native_spans: Counter[int] = field(default_factory=Counter)
+    spans_read: Counter[int] = field(default_factory=Counter)
 
     @classmethod
     async def build(cls, part: MatchedCalls) -> Self:
@@ -43,7 +43,7 @@ class TaskResult:
             edges=await EdgeTable.build(part.calls, part.names),
             resource_edges=await EdgeTable.build(by_resource.calls, by_resource.names),
             answers=await to_thread.run_sync(count_answers, part.addressed, part.names),
-            native_spans=part.native_spans,
+            spans_read=part.spans_read,
         )
 
     def add(self, other: TaskResult) -> TaskResult:
@@ -56,13 +56,13 @@ class TaskResult:
             edges=_add_edges(self.edges, other.edges),
             resource_edges=_add_edges(self.resource_edges, other.resource_edges),
             answers=answers,
-            native_spans=self.native_spans + other.native_spans,
+            spans_read=self.spans_read + other.spans_read,
         )
 
     def encode(self) -> bytes:
         tables: dict[str, EdgeTable] = {name: getattr(self, name) for name in _TABLES}
         header = {name: [list(table.names), list(table.environments)] for name, table in tables.items()}
-        counts = {"answers": list(self.answers.items()), "native_spans": list(self.native_spans.items())}
+        counts = {"answers": list(self.answers.items()), "spans_read": list(self.spans_read.items())}
         arrays: dict[str, Any] = {"header": np.frombuffer(json.dumps(header | counts).encode(), np.uint8)}
         for name, table in tables.items():
             arrays |= _list_arrays(name, table)
@@ -76,7 +76,7 @@ class TaskResult:
             return cls(
                 **{name: _read_table(name, arrays, *header[name]) for name in _TABLES},
                 answers=Counter({Answer(*answer): count for answer, count in header["answers"]}),
-                native_spans=Counter(dict(header["native_spans"])),
+                spans_read=Counter(dict(header["spans_read"])),
             )
 
 

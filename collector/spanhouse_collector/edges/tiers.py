@@ -59,8 +59,6 @@ class EdgeTiers(DatabaseTask):
             for start in window.starts:
                 unit = Window(window.tenant, [start], start + tier.seconds)
                 await self._roll_up_window(tier, finer, unit, version + _VERSIONS_PER_ATTEMPT, stamps)
-            return
-        await self._execute(_copy_versions_sql(tier), **units)
 
 
 def _due_sql(tier: EdgeTier, finer: EdgeTier) -> str:
@@ -115,12 +113,4 @@ FROM
     FROM {finer.edges} AS e WHERE false
 )
 WHERE NOT throwIf({lags}, 'this replica lacks the latest edges')
-"""
-
-
-def _copy_versions_sql(tier: EdgeTier) -> str:
-    return f"""
-INSERT INTO {tier.copies} (tenant, {tier.column}, stamp, version, is_copy)
-SELECT {{tenant:String}}, toDateTime(unit.1, 'UTC'), unit.2, {{version:UInt64}}, true
-FROM (SELECT {_UNITS} AS unit)
 """

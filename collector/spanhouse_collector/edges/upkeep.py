@@ -70,6 +70,5 @@ class Upkeep:
         await self._sweeper.delete_edges(MINUTES, version + MINUTE_VERSION_OFFSET)
         for tier in (HOURS, DAYS):
             await self._sweeper.delete_edges(tier, version)
-            await self._sweeper.delete_copies(tier, version)
         self.last_sweep = now
         return True

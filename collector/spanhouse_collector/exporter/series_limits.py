@@ -1,6 +1,6 @@
 """Limits on the number of series that a metric may have.
 
-spanhouse-native, or the SQL views in storage's 0003_metrics.sql, drop points of new series beyond the limit.
+spanhouse-native drops points of new series beyond the limit.
 """
 
 import math

@@ -73,7 +73,7 @@ class PolledGauges(BackgroundJob):
         self._poll_failures = {name: metrics.gauge_poll_failures.labels(name) for name in self._groups}
         self._last_updates: dict[str, float] = {}
         self._failing_groups: set[str] = set()
-        self._watch = TableWatch(store, "spans", "spans_v2", "logs", "metric_refused", "metric_limits")
+        self._watch = TableWatch(store, "spans_v2", "logs", "metric_refused", "metric_limits")
         self._inserts = 0
         self._due_at = 0.0
         self._polled_at = -math.inf

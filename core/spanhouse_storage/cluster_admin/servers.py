@@ -150,7 +150,7 @@ def _require_source(node: Node, new_nodes: Sequence[Node]) -> None:
 def _join(node: Node, report: Report) -> None:
     """Create the databases. The second one comes last, so a server that has it has all data of its shard."""
     layout = node.layout
-    # Other servers send it queries from the moment it joins, and cannot tell that a view or Merge table still lacks
+    # Other servers send it queries from the moment it joins, and cannot tell that a view still lacks
     # rows. With its port closed, they use another replica.
     is_hidden = keeper.has_rows_to_fetch(node)
     if is_hidden:

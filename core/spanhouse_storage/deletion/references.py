@@ -28,7 +28,7 @@ SELECT tenant, toDate(ts) AS day, trace_id, min(start), max(ts),
     groupUniqArray(service::String)
 FROM spans_v2 WHERE {OF_TENANT} AND %s GROUP BY tenant, day, trace_id
 """
-_ARRIVAL = "sipHash64(minute, arrived, stored, spans, cspans_v2)"
+_ARRIVAL = "sipHash64(minute, arrived, stored, spans, call_spans)"
 _ARRIVALS = f"""
 SELECT max(part) AS partition, max(arrival) AS key_hash, sum(present) AS remaining, sum(present_calls) AS calls
 FROM
@@ -116,7 +116,7 @@ async def _correct_arrivals(mutations: Mutations, day: str) -> None:
         hashes = [row["key_hash"] for row in rows]
         change = ", ".join(
             f"{column} = transform({_ARRIVAL}, {hashes}, {[row[name] for row in rows]}, {column})"
-            for column, name in (("spans", "remaining"), ("cspans_v2", "calls"))
+            for column, name in (("spans", "remaining"), ("call_spans", "calls"))
         )
         await mutations.update_in("arrivals", rows[0]["partition"], change, "true")
 

@@ -1,4 +1,4 @@
-"""The tables `rollups_sent` and `rollups_accepted`, which schema/0014_rollups_sent.sql describes."""
+"""The tables `rollups_sent` and `rollups_accepted`, which schema/state.sql describes."""
 
 import base64
 import secrets

@@ -143,7 +143,7 @@ class Analysis:
         needs_others = any(measure.is_own_time or _reads_traces(self.groups, measure) for measure in self.measures)
         if self.subject is LOG or not needs_others:
             return 0
-        sql = f"SELECT minOrNull({START_NS}) AS first_start FROM all_spans WHERE duration > {MINUTE_NS} AND {where.sql}"
+        sql = f"SELECT minOrNull({START_NS}) AS first_start FROM spans_v2 WHERE duration > {MINUTE_NS} AND {where.sql}"
         (row,) = await self.reader.rows(sql, where.parameters)
         return max(0, start - int(row["first_start"] or start))
 

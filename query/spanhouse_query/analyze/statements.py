@@ -37,8 +37,7 @@ _IS_ROOT = "parent_span_id = toFixedString('', 8)"
 _STEP = "intDiv(toUnixTimestamp64Nano(ts) - {first_step:Int64}, {step:Int64})"
 _END_NS = f"{START_NS} + toInt64(least(duration, {MAX_DURATION}))"
 _IS_IN_SAMPLE = "cityHash64(trace_id) % {one_in:UInt32} = 0"
-# Without PREWHERE, this subquery of IN does not use the primary keys behind `all_spans`.
-_PARENTS = f"SELECT cityHash64(trace_id, span_id) FROM all_spans PREWHERE {_IS_IN_SAMPLE} AND <condition>"
+_PARENTS = f"SELECT cityHash64(trace_id, span_id) FROM spans_v2 PREWHERE {_IS_IN_SAMPLE} AND <condition>"
 # Children count from the start of their parent. Long ones count at their end, which can be long after the range.
 _AFTER_RANGE = "fromUnixTimestamp64Nano({to:Int64}, 'UTC') + INTERVAL 5 MINUTE"
 _MAY_BE_CHILD = f"""tenant = {{tenant:String}} AND {IS_NO_PART}
@@ -48,7 +47,7 @@ _MAY_BE_CHILD = f"""tenant = {{tenant:String}} AND {IS_NO_PART}
 _CHILDREN = f"""
     ANY LEFT JOIN (
         SELECT cityHash64(trace_id, parent_span_id) AS parent_key, groupArray(({START_NS}, {_END_NS})) AS children
-        FROM all_spans WHERE {_MAY_BE_CHILD} AND {_IS_IN_SAMPLE} AND parent_key IN ({_PARENTS})
+        FROM spans_v2 WHERE {_MAY_BE_CHILD} AND {_IS_IN_SAMPLE} AND parent_key IN ({_PARENTS})
         GROUP BY parent_key
     ) AS c ON parent_key = cityHash64(trace_id, span_id)"""
 _WITHIN_SPAN = f"arrayMap(child -> least(greatest(child.%d, {START_NS}), {_END_NS}), children)"
@@ -307,7 +306,7 @@ FROM (SELECT substring({key}, 2) AS written FROM {self._source}
         return f"""{source}
     ANY LEFT JOIN (
         SELECT trace_id AS trace_key, {", ".join(columns)}
-        FROM all_spans WHERE {SPANS_NEAR_RANGE} AND ({_IS_ROOT if only_roots else " OR ".join(conditions)})
+        FROM spans_v2 WHERE {SPANS_NEAR_RANGE} AND ({_IS_ROOT if only_roots else " OR ".join(conditions)})
         GROUP BY trace_key
     ) AS t ON trace_key = trace_id"""
 

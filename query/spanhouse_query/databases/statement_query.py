@@ -50,35 +50,24 @@ def _in_periods(periods: Sequence[TimeRange]) -> str:
     return f"indexHint({comparisons}) AND {last_bound} IN {[start for start, _ in bounds]}"
 
 
-def _calls_sql(periods: Sequence[TimeRange], where: str, *, has_view_spans: bool) -> str:
+def _calls_sql(periods: Sequence[TimeRange], where: str) -> str:
     """Return an SQL query for the spans of calls. As on the service map, nested client spans count once."""
     spans = f"{SPANS_IN_RANGE}\n            AND {_in_periods(periods)}"
     own_key, parent_key = "cityHash64(trace_id, span_id)", "cityHash64(trace_id, parent_span_id)"
     # PREWHERE tests all rows, so it has only the cheap conditions.
-    calls = f"""
+    return f"""
         SELECT {_COLUMNS} FROM spans_v2
         PREWHERE {_IS_SELECTED} AND {spans}
         WHERE {where} AND NOT {is_bookkeeping()} AND {parent_key} NOT IN (
             SELECT {own_key} FROM spans_v2 PREWHERE peer_type = 'database' AND {spans} WHERE NOT {is_bookkeeping()})"""
-    if not has_view_spans:
-        return calls
-    # The table `spans` has no column for the peer.
-    halves = f"""SELECT key FROM call_halves WHERE {spans} AND side = 'caller'
-            AND minute >= toDateTime(intDiv({{from:Int64}}, 1000000000), 'UTC')
-            AND minute < toDateTime(intDiv({{to:Int64}}, 1000000000), 'UTC')"""
-    return f"""{calls}
-        UNION ALL
-        SELECT {_COLUMNS} FROM spans
-        PREWHERE {spans} AND {own_key} IN ({halves} AND {_IS_SELECTED})
-        WHERE {where} AND {parent_key} NOT IN ({halves} AND peer_type = 'database')"""
 
 
-def statements_sql(periods: Sequence[TimeRange], bind: Bindings, *, has_view_spans: bool, where: str = "true") -> str:
+def statements_sql(periods: Sequence[TimeRange], bind: Bindings, *, where: str = "true") -> str:
     """Return an SQL query for the first {limit} statements by time, calls, p95 and errors.
 
     Equal query texts are grouped first, so that each is normalized once.
     `source` is the position of the attribute in TEXT_KEYS from 1 on, or 0 for the name of the span.
-    has_view_spans: whether the table `spans` has rows. It usually has none. where: a condition for spans.
+    where: a condition for spans.
     """
     percentiles = weighted_percentiles_sql(STANDARD_QUANTILES, "groupArrayArray(durations)", "groupArrayArray(weights)")
     ranks = ", ".join(f"row_number() OVER (ORDER BY {measure} DESC, total_ns DESC, id)" for measure in _RANKINGS)
@@ -112,7 +101,7 @@ FROM
         groupArray(limited) AS durations, groupArray(adjusted_count) AS weights,
         sum(adjusted_count) AS weight, sumIf(adjusted_count, {IS_ERROR}) AS failed,
         sum(adjusted_count * limited) AS time
-    FROM ({_calls_sql(periods, where, has_view_spans=has_view_spans)}
+    FROM ({_calls_sql(periods, where)}
     )
     GROUP BY source, text, database, collections, caller, system
 )

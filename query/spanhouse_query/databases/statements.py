@@ -24,7 +24,6 @@ from spanhouse_query.store_access.time_range import TimeRange, range_parameters
 from spanhouse_query.thresholds import MIN_REQUESTS, STATEMENT_SLOWDOWN
 
 _MAX_LIMIT = 200
-_ANY_VIEW_SPAN = "SELECT 1 AS found FROM spans WHERE tenant = {tenant:String} LIMIT 1"
 # Most of the time goes into the attributes of scattered granules. They are read as one column, and in small blocks.
 _READ_SETTINGS: Settings = {
     "optimize_functions_to_subcolumns": 0,
@@ -131,8 +130,7 @@ async def _read_statements(
     active = TimeRange(first, last + MINUTE_NS)
     periods = select_periods(active, await _count_spans(context, active), database.counts["stored"][0])
     bind = Bindings()
-    has_view_spans = bool(await reader.cached_rows(["spans"], _ANY_VIEW_SPAN))
-    sql = statements_sql(periods, bind, has_view_spans=has_view_spans, where=in_environment(context))
+    sql = statements_sql(periods, bind, where=in_environment(context))
     parameters = {**bind.parameters, **range_parameters(active), "peers": stored_names, "limit": limit}
     rows = await reader.rows_with(_READ_SETTINGS, sql, parameters | {"environment": context.environment or ""})
     (totals,) = build_totals(database, edges.covered_range, reader.now)

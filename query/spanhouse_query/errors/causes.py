@@ -28,7 +28,7 @@ ORDER BY ts
 """
 _FAILED_SPANS_SQL = f"""
 SELECT hex(concat(trace_id, span_id)) AS span, hex(concat(trace_id, parent_span_id)) AS parent
-FROM all_spans
+FROM spans_v2
 PREWHERE {SPANS_IN_RANGE} AND {TRACE_ID_IN}
 WHERE {IS_ERROR} OR has(events.name, 'exception')
 """

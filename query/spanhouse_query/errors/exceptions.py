@@ -38,7 +38,7 @@ def exceptions_sql(where: SpanFilter, *, is_repeated: str, logged: str | None, w
     logged: query for the exceptions in log records, with the same columns as those of spans.
     """
     failed = f"has(events.name, 'exception') AND {where.sql}"
-    spans = f"SELECT {_COLUMNS}, status_message AS status_text FROM all_spans WHERE {failed}"
+    spans = f"SELECT {_COLUMNS}, status_message AS status_text FROM spans_v2 WHERE {failed}"
     if with_callers:
         # A gRPC server does not mark its span as failed for codes like FAILED_PRECONDITION. Only the client's span has
         # the message.
@@ -48,13 +48,13 @@ def exceptions_sql(where: SpanFilter, *, is_repeated: str, logged: str | None, w
     FROM
     (
         SELECT {_COLUMNS}, parent_span_id, status_message AS own_text
-        FROM all_spans
+        FROM spans_v2
         WHERE {failed}
     ) AS failed
     LEFT ANY JOIN
     (
         SELECT trace_id AS of_trace, span_id AS caller, status_message AS caller_text
-        FROM all_spans
+        FROM spans_v2
         WHERE {SPANS_IN_RANGE} AND status_message != ''
             AND (trace_id, span_id) IN
             ({without_text})

@@ -43,7 +43,7 @@ _OF_SPANS = f"""
         FROM
         (
             SELECT service, trace_id, arrayJoin(arrayFilter(e -> e.name = 'exception', events)) AS event
-            FROM all_spans
+            FROM spans_v2
             PREWHERE tenant = {{tenant:String}} AND has(events.name, 'exception')%s
                 AND ts >= fromUnixTimestamp64Nano({{from:Int64}} - {TRACE_MARGIN}, 'UTC')
                 AND ts < fromUnixTimestamp64Nano({{to:Int64}} + {TRACE_MARGIN}, 'UTC')

@@ -30,7 +30,7 @@ async def build_is_repeated(reader: Reader, where: SpanFilter, compared_frames: 
     It needs the parameters of `where` and FRAME_PATTERNS. compared_frames: how many frames must be equal.
     """
     failed = f"{_HAS_EXCEPTION} AND {where.sql}"
-    several = f"SELECT trace_id FROM all_spans PREWHERE {failed} GROUP BY trace_id, resource_id HAVING count() > 1"
+    several = f"SELECT trace_id FROM spans_v2 PREWHERE {failed} GROUP BY trace_id, resource_id HAVING count() > 1"
     if not await reader.rows(f"SELECT 1 AS found FROM ({several}) LIMIT 1", where.parameters):
         return "0"
     type_, message, stack = (f"event.attributes['exception.{key}']" for key in ("type", "message", "stacktrace"))
@@ -38,7 +38,7 @@ async def build_is_repeated(reader: Reader, where: SpanFilter, compared_frames: 
     spans = span_parents(f"trace_id IN ({several})")
     exceptions = f"""
             SELECT trace_id AS trace, {identity} AS identity, parent_span_id, {START_NS} AS started
-            FROM (SELECT * FROM all_spans PREWHERE {failed})
+            FROM (SELECT * FROM spans_v2 PREWHERE {failed})
             ARRAY JOIN arrayFilter(e -> e.name = 'exception', events) AS event"""
     return f"(trace_id, span_id, {identity}) IN ({marked_ancestors(exceptions, spans)})"
 

@@ -73,7 +73,7 @@ class _SpanReader:
         """Read some spans of each group, at most the first of each trace. The columns can use `CALL_COLUMNS`."""
         spans = np.concatenate([choose_spans(self.forest, group, self.plans) for group in groups])
         where = select_spans(self.forest, spans, self.plans)
-        sql = f"WITH {CALL_COLUMNS} SELECT {KEY} AS key, {columns} FROM all_spans WHERE {where.sql}"
+        sql = f"WITH {CALL_COLUMNS} SELECT {KEY} AS key, {columns} FROM spans_v2 WHERE {where.sql}"
         column_parameters = bind.parameters if bind else {}
         rows = await self.reader.rows(sql, where.parameters, **column_parameters)
         span_of_key = dict(zip(stored_keys(self.forest, spans), spans.tolist(), strict=True))

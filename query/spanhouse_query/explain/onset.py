@@ -76,7 +76,7 @@ WITH name AS operation
 SELECT [intDiv(toUnixTimestamp64Nano(ts) - {{from:Int64}}, {{step:Int64}}), count(), sum(adjusted_count),
     sumIf(adjusted_count, if({{is_4xx:UInt8}}, {CLIENT_ERROR} != 0, {HAS_FAILED})),
     sum(adjusted_count * duration)]::Array(Float64) AS point
-FROM all_spans WHERE %s AND {_SERIES} = {{key:UInt64}}
+FROM spans_v2 WHERE %s AND {_SERIES} = {{key:UInt64}}
 GROUP BY intDiv(toUnixTimestamp64Nano(ts) - {{from:Int64}}, {{step:Int64}})
 """
 

@@ -31,7 +31,7 @@ SELECT service, name, concat(system, ' ', if(address = '', namespace, address)) 
     lower(hex(argMaxIf(trace_id, duration, is_later))) AS longest,
     arrayAvg(maxForEach(arrayMap((first, last) -> start < last AND first < start + duration,
         {{starts:Array(Int64)}}, {{ends:Array(Int64)}}))) AS overlap
-FROM all_spans WHERE tenant = {{tenant:String}} AND (kind = 'client' OR peer_type = 'database') AND (%(periods)s)
+FROM spans_v2 WHERE tenant = {{tenant:String}} AND (kind = 'client' OR peer_type = 'database') AND (%(periods)s)
 GROUP BY service, name, target, port, normalizedQueryHash(text) HAVING calls > 0 AND target != ' '
 ORDER BY is_slow DESC, calls * mean DESC LIMIT 200
 """

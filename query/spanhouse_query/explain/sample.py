@@ -8,7 +8,6 @@ import numpy as np
 from numpy.typing import NDArray
 from spanhouse_calls.groups import group_rows
 from spanhouse_calls.spans import DATABASE, EXTERNAL, SERVICE, Kind
-from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 from spanhouse_storage.columns import Columns, Flags, Names, Table, columns_of
 from spanhouse_storage.engine import Settings
 from spanhouse_storage.span_columns import (
@@ -47,7 +46,7 @@ _TRACES = f"""cityHash64(trace_id) IN (
         SELECT trace, sum(spans) OVER (ORDER BY priority, trace) AS total FROM
         (
             SELECT cityHash64(trace_id) AS trace, min({_RANDOM} / {_BOOST}) AS priority, count() AS spans
-            FROM all_spans WHERE tenant = {{tenant:String}} AND (%(reach)s)
+            FROM spans_v2 WHERE tenant = {{tenant:String}} AND (%(reach)s)
             GROUP BY trace HAVING max((%(requests)s) AND %(selected)s) AND spans <= {{most:UInt64}} / 5
             ORDER BY priority LIMIT {{most:UInt64}}
         )
@@ -78,19 +77,14 @@ SELECT
     toLowCardinality(concat(leftUTF8({_HTTP_CODE}, 3), ' ', leftUTF8({_RPC_CODE}, 20))) AS code,
     toBool(error AND match(concat(status_message, {_ERROR_TYPE}), '(?i)timed?[ _-]?out|deadline')) AS timed_out,
     toUInt64(if(error AND {_REASON} != '', cityHash64({_REASON}), 0)) AS reason,
-    toBool((%(requests)s) AND %(selected)s) AS is_selected, toBool(sides = 0) AS lacks_peer,
+    toBool((%(requests)s) AND %(selected)s) AS is_selected,
     toLowCardinality({REQUEST_NAME}) AS request_name, toBool({_IS_INCOMING}) AS is_incoming,
     toBool(entry_type = 'repeated') AS is_repeated, toBool(NOT %(is_timed)s) AS is_stream,
     adjusted_count, {_RANDOM} AS random, {_BOOST} AS boost
-FROM all_spans WHERE tenant = {{tenant:String}} AND (%(reach)s)
+FROM spans_v2 WHERE tenant = {{tenant:String}} AND (%(reach)s)
 """
 _IS_OF_SERVICES = "(service IN {services:Array(String)} OR workload IN {services:Array(String)})"
 _ALIASES = {"service": "owner", "kind": "role", "duration": "length", "peer_type": "node_type", "events": "steps"}
-# Spans that the views stored have their peers in another table.
-_PEERS_SQL = f"""
-SELECT key, toUInt8(peer_type) AS node_type, peer FROM call_halves
-WHERE tenant = {{tenant:String}} AND side = 'caller' AND peer != '' AND (%(minutes)s) AND {_TRACES}
-"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -166,7 +160,6 @@ async def read_sample(
         "reach": plan.reach_sql,
         "requests": plan.requests_sql,
         "selected": selected,
-        "minutes": _minutes_sql(plan),
     }
     parameters: dict[str, Any] = {
         "services": sorted(question.services),
@@ -197,8 +190,6 @@ async def read_sample(
     codes, index = np.unique(columns["code"], return_inverse=True)
     columns["code"] = names.numbers(parse_code(*texts[code].split(" ", 1)) for code in codes.tolist())[index]
     spans = Spans(*(columns[_ALIASES.get(field.name, field.name)] for field in fields(Spans)))
-    if (columns["lacks_peer"] & np.isin(spans.kind, (Kind.CLIENT, Kind.PRODUCER))).any():
-        spans = _add_peers(spans, await read(_PEERS_SQL))
     return Sample(await _name_peers(reader, spans, time_range, names), plan, max_priority * plan.share)
 
 
@@ -225,18 +216,3 @@ def _greatest_minimum(priority: NDArray[np.float64], trace: NDArray[np.uint64]) 
     order = np.argsort(priority)
     first_of_traces = np.unique(trace[order], return_index=True)[1]
     return float(priority[order[first_of_traces.max()]])
-
-
-def _minutes_sql(plan: Plan) -> str:
-    reaches = (slice_.reach.align(MINUTE_NS) for slice_ in plan.slices)
-    conditions = (f"minute >= {reach.start // SECOND_NS} AND minute < {reach.end // SECOND_NS}" for reach in reaches)
-    return " OR ".join(conditions)
-
-
-def _add_peers(spans: Spans, callers: Mapping[str, NDArray[Any]]) -> Spans:
-    if not callers:
-        return spans
-    _, rows, caller_rows = np.intersect1d(spans.key, callers["key"], return_indices=True)
-    peer_type, peer = spans.peer_type.copy(), spans.peer.copy()
-    peer_type[rows], peer[rows] = callers["node_type"][caller_rows], callers["peer"][caller_rows]
-    return replace(spans, peer_type=peer_type, peer=peer)

@@ -45,7 +45,7 @@ FROM
                     event.attributes['feature_flag.result.variant'], event.attributes['feature_flag.variant'],
                     event.attributes['feature_flag.result.value']])),
                 arrayFilter(event -> event.attributes['feature_flag.key'] != '', events))) AS pairs
-    FROM all_spans WHERE %s
+    FROM spans_v2 WHERE %s
 )
 ARRAY JOIN pairs AS pair
 GROUP BY pair HAVING affected > 1 AND value != ''

@@ -1,4 +1,4 @@
-"""Translation of comparisons in a filter, such as `duration > 1s`, to SQL conditions on the table `spans`."""
+"""Translation of comparisons in a filter, such as `duration > 1s`, to SQL conditions on the table `spans_v2`."""
 
 from collections.abc import Mapping
 from functools import partial
@@ -160,7 +160,7 @@ def _children(operator: Operator, value: str) -> str:
     """
     some = operation("count()::Int64", operator, value)
     none = operation("0::Int64", operator, value)
-    return f"""((trace_id, span_id) IN (SELECT trace_id, parent_span_id FROM all_spans PREWHERE {SPANS_IN_RANGE}
+    return f"""((trace_id, span_id) IN (SELECT trace_id, parent_span_id FROM spans_v2 PREWHERE {SPANS_IN_RANGE}
     GROUP BY trace_id, parent_span_id HAVING ({some}) != ({none}))) != ({none})"""
 
 

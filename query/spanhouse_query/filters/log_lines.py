@@ -1,4 +1,4 @@
-"""The line of a log record as it was sent. 0035_line_layouts.sql describes the column `layout`."""
+"""The line of a log record as it was sent. schema/logs.sql describes the column `layout`."""
 
 import re
 from collections.abc import Iterable

@@ -28,7 +28,7 @@ _DATE_WORDS = sorted(
 def shape_text(body: str) -> str:
     """Return the SQL expression for the words of a body.
 
-    The column `shape` is their hash (0030_log_lines.sql), but with the names in dates, so it has more values.
+    The column `shape` is their hash (schema/logs.sql), but with the names in dates, so it has more values.
     """
     line = rf"substringIndex(substring({body}, 1, 512), '\n', 1)"
     words = f"splitByWhitespace(translate({line}, unhex('{_TRANSLATED.hex()}'), '{' ' * 15}{'0' * 12}'))"

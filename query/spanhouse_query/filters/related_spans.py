@@ -24,12 +24,9 @@ SPANS_NEAR_RANGE = f"""tenant = {{tenant:String}}
 
 
 def spans_with(condition: str, columns: str, *, is_near: bool = False) -> str:
-    """Return an SQL subquery for the spans that satisfy an SQL condition.
-
-    Without PREWHERE, ClickHouse does not use the primary keys behind `all_spans` in some subqueries of IN.
-    """
+    """Return an SQL subquery for the spans that satisfy an SQL condition."""
     return (
-        f"SELECT {columns} FROM all_spans PREWHERE {SPANS_NEAR_RANGE if is_near else SPANS_IN_RANGE} AND ({condition})"
+        f"SELECT {columns} FROM spans_v2 PREWHERE {SPANS_NEAR_RANGE if is_near else SPANS_IN_RANGE} AND ({condition})"
     )
 
 
@@ -132,11 +129,11 @@ def _climbing(condition: str) -> str:
     WITH RECURSIVE climbing AS
     (
         SELECT trace_id AS trace, span_id AS origin, parent_span_id AS at, 1 AS steps, at AS met
-        FROM all_spans WHERE {SPANS_IN_RANGE} AND {_HAS_PARENT} AND {condition}
+        FROM spans_v2 WHERE {SPANS_IN_RANGE} AND {_HAS_PARENT} AND {condition}
         UNION ALL
         SELECT c.trace, c.origin, s.parent_span_id, c.steps + 1,
             if(bitCount(c.steps + 1) = 1, s.parent_span_id, c.met)
-        FROM (SELECT trace_id, span_id, parent_span_id FROM all_spans WHERE {SPANS_IN_RANGE} AND {_HAS_PARENT}) AS s
+        FROM (SELECT trace_id, span_id, parent_span_id FROM spans_v2 WHERE {SPANS_IN_RANGE} AND {_HAS_PARENT}) AS s
         INNER JOIN climbing AS c ON s.trace_id = c.trace AND s.span_id = c.at
         WHERE c.steps < {_MAX_GENERATIONS} AND s.parent_span_id != c.met
     )"""

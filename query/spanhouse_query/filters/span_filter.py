@@ -26,18 +26,13 @@ _ANY_ID = f"(?:[0-9A-Za-z-]+|{re.escape(ID_PLACEHOLDER)})"
 
 # Searches read the trace index from the day before their range, and a span may be dated an hour after its arrival.
 _MAX_REACH = 2 * DAY_NS + 2 * HOUR_NS
-# The first row of `shards` has the time 0. The materialized views store all spans on the first shard.
-# Without a condition on the tenant, ClickHouse takes the newest time from the metadata of the parts, and reads no span.
-_MAY_BE_SPLIT = """
-SELECT 1 AS found FROM shards WHERE toUnixTimestamp(since)::Int64 * 1000000000 > {since:Int64}
-UNION ALL
-SELECT 1 AS found FROM (SELECT max(ts) AS newest FROM spans) WHERE toUnixTimestamp64Nano(newest) > {since:Int64}
-"""
+# The first row of `shards` has the time 0.
+_MAY_BE_SPLIT = "SELECT 1 AS found FROM shards WHERE toUnixTimestamp(since)::Int64 * 1000000000 > {since:Int64}"
 
 
 @dataclass(frozen=True, slots=True)
 class SpanFilter:
-    """SQL condition that selects rows of the table `spans`.
+    """SQL condition that selects rows of the table `spans_v2`.
 
     parameters: parameters of the condition, except {tenant}.
     per_span: whether the condition only depends on the span itself, not on related spans in the time range.
@@ -133,5 +128,5 @@ async def keep_on_shards(reader: Reader, where: SpanFilter) -> SpanFilter:
 
 async def has_sampled_spans(reader: Reader, where: SpanFilter) -> bool:
     """Return whether any selected span was sampled, and so represents more than one span."""
-    sql = f"SELECT 1 AS sampled FROM all_spans WHERE adjusted_count > 1 AND {where.sql} LIMIT 1"
+    sql = f"SELECT 1 AS sampled FROM spans_v2 WHERE adjusted_count > 1 AND {where.sql} LIMIT 1"
     return bool(await reader.rows(sql, where.parameters))

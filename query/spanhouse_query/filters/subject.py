@@ -20,7 +20,7 @@ class Subject:
     fields: tuple[FieldName, ...]
     scopes: tuple[Scope, ...]
     columns: Mapping[str, str] = field(default_factory=dict)
-    table: str = "all_spans"
+    table: str = "spans_v2"
     resources: str = "resources"
     aliases: Mapping[str, FieldName] = field(default_factory=dict)
 

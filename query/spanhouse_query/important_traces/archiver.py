@@ -48,7 +48,7 @@ _IS_MARKED = f"""trace_id IN (
         AND ts <= fromUnixTimestamp64Nano({{to:Int64}} + {DAY_NS}, 'UTC')
 )"""
 _MARKED_IN_WINDOW_SQL = f"""
-SELECT lower(hex(trace_id)) AS id FROM all_spans WHERE {SPANS_IN_RANGE} AND {_IS_MARKED} GROUP BY trace_id
+SELECT lower(hex(trace_id)) AS id FROM spans_v2 WHERE {SPANS_IN_RANGE} AND {_IS_MARKED} GROUP BY trace_id
 UNION ALL
 SELECT lower(hex(trace_id)) AS id FROM logs WHERE {LOGS_IN_RANGE} AND {_IS_MARKED} GROUP BY trace_id
 """

@@ -29,7 +29,7 @@ FROM (SELECT arrayJoin({marks:Array(Tuple(String, String, Int64, UInt64, UInt64,
 
 
 class Mark(NamedTuple):
-    """A reason to keep the trace with this id. schema/0024_important_traces.sql describes the fields."""
+    """A reason to keep the trace with this id. schema/kept_traces.sql describes the fields."""
 
     id: str
     reason: Reason

@@ -27,7 +27,7 @@ _LATEST = f"arrayMap({_AS_TEXT}, groupArraySorted({4 * PER_SUBJECT})((-toUnixTim
 _LIMIT = f"LIMIT {2 * TRACES_PER_HOUR}"
 _FAILED_SQL = f"""
 SELECT sipHash64(service, name) AS subject, {_LATEST} AS examples
-FROM all_spans
+FROM spans_v2
 WHERE {SPANS_IN_RANGE} AND {HAS_FAILED}
 GROUP BY service, name
 ORDER BY count() DESC, subject
@@ -37,7 +37,7 @@ _SLOW_SQL = f"""
 SELECT
     sipHash64(service, name) AS subject,
     [(max(duration), toUnixTimestamp64Nano(argMax(ts, duration)), lower(hex(argMax(trace_id, duration))))] AS examples
-FROM all_spans
+FROM spans_v2
 WHERE {SPANS_IN_RANGE} AND %s AND duration > 0
 GROUP BY service, name
 ORDER BY max(duration) DESC, subject

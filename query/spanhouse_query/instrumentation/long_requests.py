@@ -73,7 +73,7 @@ SELECT service, {_WITH} AS with_long, {_WITHOUT} AS without_long FROM
 )
 """
 _EXAMPLE_SQL = f"""
-SELECT lower(hex(trace_id)) AS trace, lower(hex(span_id)) AS span FROM all_spans
+SELECT lower(hex(trace_id)) AS trace, lower(hex(span_id)) AS span FROM spans_v2
 WHERE {SPANS_IN_RANGE} AND service = {{service:String}} AND name = {{operation:String}} AND duration >= {_LONG}
 ORDER BY ts DESC, span LIMIT 1
 """

@@ -32,7 +32,7 @@ _LOCAL_HOSTS = {"localhost", "127.0.0.1", "::1", "[::1]"}
 # A public endpoint starts a new trace on purpose, and links it to the caller.
 _ROOTS_SQL = f"""
 SELECT {START_NS} AS start, duration, service, lower(hex(trace_id)), {OPERATION_SQL}
-FROM all_spans
+FROM spans_v2
 WHERE tenant = {{tenant:String}} AND (%s) AND kind = 'server' AND parent_span_id = toFixedString('', 8)
     AND empty(links) AND intDiv(start, {_BUCKET}) IN {{buckets:Array(Int64)}}
 ORDER BY start LIMIT {MAX_SPANS}

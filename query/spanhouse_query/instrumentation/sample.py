@@ -33,20 +33,19 @@ SELECT lower(hex(trace_id)) AS id, count() OVER () AS total FROM
 (
     SELECT trace_id, sumDistinct(cityHash64(service)) AS combination,
         max(kind = 'client' AND {IS_ERROR}) AS has_failed_call
-    FROM all_spans WHERE tenant = {{tenant:String}} AND (%s) AND service NOT IN {{own:Array(String)}}
+    FROM spans_v2 WHERE tenant = {{tenant:String}} AND (%s) AND service NOT IN {{own:Array(String)}}
     GROUP BY trace_id HAVING max({{service:String}} = '' OR service = {{service:String}})
 )
 ORDER BY row_number() OVER (PARTITION BY combination, has_failed_call ORDER BY cityHash64(trace_id)),
     cityHash64(trace_id)
 LIMIT {{most:UInt32}}
 """
-# Spans that the views stored have no time of arrival.
 _DETAILS_SQL = f"""
 SELECT
     lower(hex(trace_id)), lower(hex(span_id)), kind, scope_name, adjusted_count,
-    toUnixTimestamp64Nano(if(toUnixTimestamp64Nano(arrived) > 0, arrived, ts)), {OPERATION_SQL},
+    toUnixTimestamp64Nano(arrived), {OPERATION_SQL},
     entry_type = 'remote', bitTest(sides, 5)
-FROM all_spans WHERE %s LIMIT {2 * MAX_SPANS}
+FROM spans_v2 WHERE %s LIMIT {2 * MAX_SPANS}
 """
 _RESOURCES_SQL = """
 SELECT
@@ -55,7 +54,7 @@ SELECT
         AS has_environment,
     max(attributes['telemetry.sdk.language'] = 'webjs'
         OR arrayExists(key -> match(key, '^(browser|device|android)[.]'), mapKeys(attributes))) AS is_device
-FROM resources WHERE tenant = {tenant:String} AND id IN (SELECT resource_id FROM all_spans WHERE %s)
+FROM resources WHERE tenant = {tenant:String} AND id IN (SELECT resource_id FROM spans_v2 WHERE %s)
 GROUP BY id
 """
 

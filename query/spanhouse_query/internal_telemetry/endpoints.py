@@ -161,13 +161,13 @@ class Status(BaseModel):
 
 
 _VERSIONS_SQL = "SELECT version() AS engine, max(version) AS schema_version FROM schema_migrations"
-# Answered from the catalogue of parts, without reading a column. Through `all_spans`, it would read all spans.
+# Answered from the catalogue of parts, without reading a column.
 STATUS_SQL = """
 SELECT
-    (SELECT count() FROM spans) + (SELECT count() FROM spans_v2) AS spans,
+    (SELECT count() FROM spans_v2) AS spans,
     (SELECT count() FROM trace_index) AS traces,
     (SELECT count() FROM logs) AS logs,
-    toUnixTimestamp64Nano(greatest((SELECT max(ts) FROM spans), (SELECT max(ts) FROM spans_v2))) AS newest
+    toUnixTimestamp64Nano((SELECT max(ts) FROM spans_v2)) AS newest
 """
 
 

@@ -101,9 +101,9 @@ FROM
         SELECT
             cityHash64(trace_id) AS trace, max({selected.sql}) AS chosen,
             argMin(cityHash64(service, name), (notEmpty(parent_span_id), ts)) AS root
-        FROM all_spans
+        FROM spans_v2
         WHERE {all_spans.sql} AND (cityHash64(trace_id) % {{of_all:UInt64}} = 0
-            OR trace_id IN (SELECT trace_id FROM all_spans PREWHERE {of_selected}))
+            OR trace_id IN (SELECT trace_id FROM spans_v2 PREWHERE {of_selected}))
         GROUP BY trace HAVING NOT chosen OR trace % {{of_selected:UInt64}} = 0
     )
     GROUP BY root HAVING selected_traces > 0

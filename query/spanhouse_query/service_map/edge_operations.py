@@ -60,7 +60,7 @@ SELECT
     maxIf({duration}, is_timed)::UInt64 AS largest,
     {exact_percentiles_sql(STANDARD_QUANTILES, duration, "is_timed", is_weighted=is_weighted)}
         AS percentiles
-FROM all_spans
+FROM spans_v2
 WHERE {where.sql}
 GROUP BY operation
 ORDER BY errors DESC, sumIf({duration} * adjusted_count, is_timed) DESC, operation

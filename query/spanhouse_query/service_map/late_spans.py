@@ -8,18 +8,9 @@ from spanhouse_runtime.units import SECOND_NS
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.service_map.edges import MapEdges
 
-_ROLLED_UP = "fromUnixTimestamp64Nano({rolled_up:Int64}, 'UTC')"
-# A span has a row in `call_halves` for each of its roles.
-LATE_SPANS_SQL = f"""
-SELECT toUnixTimestamp(minute) AS start, sum(spans) AS spans
-FROM
-(
-    SELECT minute, call_spans AS spans FROM arrivals WHERE tenant = {{tenant:String}} AND stored >= {_ROLLED_UP}
-    UNION ALL
-    SELECT minute, 1 FROM call_halves
-    WHERE tenant = {{tenant:String}} AND arrived >= {_ROLLED_UP}
-        AND (side = 'caller' OR side = 'callee' AND kind NOT IN ('client', 'producer'))
-)
+LATE_SPANS_SQL = """
+SELECT toUnixTimestamp(minute) AS start, sum(call_spans) AS spans FROM arrivals
+WHERE tenant = {tenant:String} AND stored >= fromUnixTimestamp64Nano({rolled_up:Int64}, 'UTC')
 GROUP BY start
 """
 
@@ -33,5 +24,5 @@ async def count_late_spans(context: RequestContext, edges: MapEdges) -> MapEdges
     # With `settled` as the version, the rows of live minutes can be outdated, but are not used.
     key = "late spans", edges.rolled_up, edges.settled is None
     load = partial(context.reader.rows, LATE_SPANS_SQL, rolled_up=edges.rolled_up)
-    rows = await context.cache.read(key, load, tables=["arrivals", "call_halves"], version=edges.settled)
+    rows = await context.cache.read(key, load, tables=["arrivals"], version=edges.settled)
     return replace(edges, late=sum(row["spans"] for row in rows if first <= row["start"] * SECOND_NS < end))

@@ -28,7 +28,6 @@ from spanhouse_query.service_map.live_spans import LiveReader, SegmentSize, Span
 _MAX_BYTES = 22 << 20
 # More spans with a role in calls do not fit into these bytes.
 _MAX_SPANS = _MAX_BYTES // 120
-# Spans in `call_halves` are not announced, so their number is unknown.
 _MIN_ONE_IN = 8
 # If a sample has so many more or fewer spans than it should, a few large traces decide the result.
 _MAX_SAMPLE_ERROR = 0.25
@@ -47,7 +46,7 @@ class _Progress:
     expiry: float
     segments: Mapping[int, SegmentSize] = field(default_factory=dict)
     minutes: MatchedMinutes = field(default_factory=MatchedMinutes)
-    native_spans: Counter[int] = field(default_factory=Counter)
+    spans_read: Counter[int] = field(default_factory=Counter)
 
     @property
     def nbytes(self) -> int:
@@ -81,7 +80,7 @@ async def _match(context: RequestContext, matching: Matching, counts: SpanCounts
             if (result := await _match_new_segments(context, matching, counts)) is not None:
                 return result
             edges = await matching.edges(counts.minutes)
-            return edges, edges.native_spans.total() >= announced
+            return edges, edges.spans_read.total() >= announced
     return await _estimate(context, matching, counts)
 
 
@@ -95,7 +94,7 @@ async def _estimate(context: RequestContext, matching: Matching, counts: SpanCou
     matching = replace(matching, share=TraceShare(one_in=one_in), announced=announced // one_in, lookback=lookback)
     result = await _match_new_segments(context, matching, counts)
     edges, is_complete = result or (await matching.edges(counts.minutes), True)
-    if abs(edges.native_spans.total() * one_in - announced) > _MAX_SAMPLE_ERROR * announced:
+    if abs(edges.spans_read.total() * one_in - announced) > _MAX_SAMPLE_ERROR * announced:
         raise QueryTooLarge("too many calls to match, and too few traces for a sample")
     return replace(edges, edges=[_without_senders(table) for table in edges.edges]), is_complete
 
@@ -113,7 +112,7 @@ async def _match_new_segments(
 ) -> tuple[MatchedEdges, bool] | None:
     """Return the edges, and whether all announced spans were read. A replica may have `arrivals` before the spans.
 
-    Returns None if the spans are too many to be cached, or if some are in `call_halves`, which has no segments.
+    Returns None if the spans are too many to be cached.
     """
     # A span can be both caller and callee.
     if matching.announced > min(_MAX_SPANS, matching.max_spans // 2):
@@ -125,9 +124,7 @@ async def _match_new_segments(
     if old is None or old.expiry <= now or not old.segments.items() <= segments.items():
         old = _Progress(now + cache.lag * SECOND_NS if cache.lag else math.inf)
     part, names = Part(counts.minutes, matching.share), Names(*old.minutes.names)
-    reader = matching.reader(matching.read, part, names, matching.lookback, has_halves=False)
-    if not old.segments and await reader.find_halves():
-        return None
+    reader = matching.reader(matching.read, part, names, matching.lookback)
     if one_in > 1:
         reader = await reader.with_link_keys(matching.max_link_keys)
     limit = min(2 * _MAX_SPANS if matching.announced > SMALL or one_in > 1 else SMALL, matching.max_spans)
@@ -142,11 +139,11 @@ async def _match_new_segments(
             return None
         matched, edges = await old.minutes.add(new, matching, reader)
     matched_segments = {segment: segments[segment] for segment in (*old.segments, *expected)}
-    progress = _Progress(old.expiry, matched_segments, matched, old.native_spans + reader.native_spans)
+    progress = _Progress(old.expiry, matched_segments, matched, old.spans_read + reader.spans_read)
     is_complete = new.counts == expected if one_in == 1 else _has_each_segment(new, expected, one_in)
     if is_complete and progress.nbytes <= _MAX_BYTES:
         cache.put(_KEY, progress, version)
-    return replace(edges, native_spans=progress.native_spans), is_complete
+    return replace(edges, spans_read=progress.spans_read), is_complete
 
 
 def _has_each_segment(sample: SegmentSpans, expected: Mapping[int, int], one_in: int) -> bool:

@@ -33,8 +33,6 @@ WHERE tenant = {tenant:String} AND stored >= {since:DateTime('UTC')}
 GROUP BY start, segment
 """
 _ARRIVALS = np.dtype([("minute", "<u4"), ("segment", "<i8"), ("spans", "<u8"), ("call_spans", "<u8")])
-# ClickHouse counts the rows of whole tables without reading them.
-_VIEW_ROWS_SQL = "SELECT (SELECT count() FROM spans) AS view_spans, (SELECT count() FROM call_halves) AS halves"
 # The child of a producer receives a message whatever its kind, and the producer can be in a distant minute.
 _MESSAGES_SQL = Template("""
 SELECT 1 FROM red_1d
@@ -42,8 +40,6 @@ WHERE tenant = {tenant:String} AND day >= toDateTime({since:Int64}, 'UTC') AND k
 UNION ALL
 SELECT 1 FROM spans_v2 AS s
 WHERE $spans AND (s.kind = 'consumer' OR s.peer_type = 'messaging' OR s.operation != 'none') LIMIT 1
-UNION ALL
-SELECT 1 FROM call_halves AS s WHERE $halves LIMIT 1
 """)
 
 
@@ -55,9 +51,9 @@ def minutes_of(window: TimeRange) -> Sequence[int]:
 async def may_have_messages(context: RequestContext, live: TimeRange) -> bool:
     """Return whether matching some minutes may find a message. That takes one statement, which reads little."""
     region = Region(minutes_of(live))
-    sql = _MESSAGES_SQL.substitute(spans=region.spans, halves=region.halves)
+    sql = _MESSAGES_SQL.substitute(spans=region.spans)
     since = max(0, region.since // DAY_S * DAY_S - DAY_S)
-    return bool(await context.reader.cached_rows(["arrivals", "call_halves"], sql, since=since))
+    return bool(await context.reader.cached_rows(["arrivals"], sql, since=since))
 
 
 class SettledSpans(NamedTuple):
@@ -78,16 +74,13 @@ class SegmentSize(NamedTuple):
 class SpanCounts:
     """Numbers of stored spans. Read them before the spans: if more arrive meanwhile, the next counts differ.
 
-    since: in unix seconds. arrivals: for the tenant's spans that were stored in `spans_v2` since then, their minute in
-    unix seconds, their segment (`arrived`; 0 before the live minutes) and the fields of SegmentSize.
-    view_spans, halves: rows of all tenants in `spans` and `call_halves`, which the materialized views write.
+    since: in unix seconds. arrivals: for the tenant's spans that were stored since then, their minute in unix seconds,
+    their segment (`arrived`; 0 before the live minutes) and the fields of SegmentSize.
     """
 
     live: TimeRange
     since: int
     arrivals: Sequence[tuple[int, int, int, int]]
-    view_spans: int
-    halves: int
 
     @classmethod
     async def read(cls, context: RequestContext, live: TimeRange) -> Self:
@@ -101,8 +94,7 @@ class SpanCounts:
             return np.frombuffer(answer, _ARRIVALS)
 
         arrivals = await context.cache.read(("arrivals", *bounds.values()), read_arrivals, tables=["arrivals"])
-        (view_rows,) = await reader.cached_rows(["spans", "call_halves"], _VIEW_ROWS_SQL)
-        return cls(live, since, arrivals.tolist(), **view_rows)
+        return cls(live, since, arrivals.tolist())
 
     @property
     def minutes(self) -> Sequence[int]:
@@ -111,14 +103,14 @@ class SpanCounts:
     @property
     def version(self) -> Hashable:
         """A value that changes with each new span."""
-        return self.since, sum(spans for _, _, spans, _ in self.arrivals), self.view_spans, self.halves
+        return self.since, sum(spans for _, _, spans, _ in self.arrivals)
 
     @property
     def outside_version(self) -> Hashable:
         """A value that changes with the live minutes, and with each new span that is not in their segments."""
         minutes = self.minutes
         arrived = sum(spans for minute, _, spans, _ in self.arrivals if minute not in minutes)
-        return minutes, self.since, arrived, self.view_spans, self.halves
+        return minutes, self.since, arrived
 
     @property
     def previous_call_spans(self) -> int:
@@ -143,12 +135,6 @@ class LiveReader(SpanReader):
 
     cache: TenantCache
     counts: SpanCounts
-
-    async def find_halves(self) -> bool:
-        if not self.counts.halves:
-            return False
-        version = self.counts.minutes, self.counts.halves
-        return await self.cache.read("halves", partial(SpanReader.find_halves, self), version=version)
 
     async def callee_keys_nearby(self, limit: int) -> NDArray[np.uint64] | None:
         return await self._cached_keys("callee keys", self.part, lambda: SpanReader.callee_keys_nearby(self, limit))

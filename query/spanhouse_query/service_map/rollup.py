@@ -16,7 +16,7 @@ from spanhouse_calls.edges import EDGE, NO_EDGES
 from spanhouse_calls.resource_rollups import RESOURCE_EDGES
 from spanhouse_calls.rollup_tables import DAYS, DURATION_SUMS, HOURS, MINUTES, STORED_KEY, EdgeTier
 from spanhouse_runtime.concurrently import run_all
-from spanhouse_runtime.units import DAY_NS, DAY_S, HOUR_NS, HOUR_S, SECOND_NS, ceil_div
+from spanhouse_runtime.units import DAY_S, HOUR_NS, HOUR_S, SECOND_NS, ceil_div
 from spanhouse_storage import StoreUnavailable
 
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -35,15 +35,12 @@ from spanhouse_query.store_access.tiers import (
 from spanhouse_query.store_access.time_range import TimeRange
 
 _TABLES = {MINUTE_TIER: MINUTES, HOUR_TIER: HOURS, DAY_TIER: DAYS}
-_VERSION_TABLES = [name for table in _TABLES.values() for name in (table.edges, table.copies)]
+_VERSION_TABLES = [table.edges for table in _TABLES.values()]
 # Versions of the edges in minutes, hours or days, with the start of these in unix seconds. `rows` counts the
-# announced edges and the row that activates them; it is 0 if unknown.
+# announced edges and the row that activates them.
 type Units = NDArray[np.void]
 _VERSION = np.dtype([("start", "<u4"), ("stamp", "<u8"), ("version", "<u8"), ("rows", "<u8")])
 _NO_UNITS = np.empty(0, _VERSION)
-# The versions of minutes are spread over the table of edges. In longer ranges, most of them only show whether hours are
-# up to date. Their copies are sufficient for that, and ten times faster to read.
-_LONG_RANGE = 2 * DAY_NS
 # A page reads several ranges, most of them within this time from now. They share one statement for their versions.
 _RECENT = 2 * HOUR_NS
 # Seconds before each attempt to read edges. Versions may come from a replica that is ahead of the one with the edges.
@@ -98,23 +95,12 @@ GROUP BY start, {edge}
 """
 
 
-def versions_sql(tier: Tier, within: str | None = None, *, from_copies: bool = False) -> str:
-    """Return an SQL query for the versions of stored edges by minute, hour or day, with the columns of `Units`.
-
-    within: SQL condition on the time, instead of the parameters `since` and `until`.
-    from_copies: whether to read the copies of the versions of minutes. A replica may have these before the edges.
-    """
+def versions_sql(tier: Tier) -> str:
+    """Return an SQL query for the versions of stored edges by minute, hour or day, with the columns of `Units`."""
     table = _TABLES[tier]
-    start, where = f"toUnixTimestamp({tier.name})", f"tenant = {{tenant:String}} AND {within or table.in_range}"
-    copies = f"SELECT {start}, {'version' if tier is MINUTE_TIER else 'stamp'}, version, 0::UInt64 FROM {table.copies}"
-    if from_copies:
-        return f"\n{copies}\nWHERE {where}\n"
     return f"""
-SELECT {start}, stamp, version, announced + 1 FROM {table.edges}
-WHERE {where} AND client = '' AND server = '' AND stamp > 0
-UNION ALL
-{copies}
-WHERE {where} AND NOT is_copy
+SELECT toUnixTimestamp({tier.name}), stamp, version, announced + 1 FROM {table.edges}
+WHERE tenant = {{tenant:String}} AND {table.in_range} AND client = '' AND server = '' AND stamp > 0
 """
 
 
@@ -144,10 +130,6 @@ def _sum_stamps(units: Units, seconds: int) -> dict[int, int]:
     return dict(zip(starts.tolist(), sums.tolist(), strict=True))
 
 
-def _uses_copies(tier: Tier, window: TimeRange) -> bool:
-    return tier is MINUTE_TIER and window.end - window.start > _LONG_RANGE
-
-
 async def _read_versions(context: RequestContext, last_step: int | None, sql: str, **parameters: int) -> Units:
     async def read() -> Units:
         answer = await context.reader.raw(sql, output="RowBinary", settings=None, **parameters)
@@ -168,8 +150,7 @@ async def _read_units(context: RequestContext, window: TimeRange, last_step: int
 
     async def fetch(tier: Tier) -> Units:
         since, until = shared_range.start // SECOND_NS, shared_range.end // SECOND_NS
-        sql = versions_sql(tier, from_copies=_uses_copies(tier, window))
-        units = await _read_versions(context, last_step, sql, since=since, until=until)
+        units = await _read_versions(context, last_step, versions_sql(tier), since=since, until=until)
         return _select_ranges(units, [window])
 
     tiers = [tier for tier in TIERS if ceil_div(window.start, tier.unit) < window.end // tier.unit]
@@ -238,8 +219,6 @@ async def read_rollup(
     async def read(tier: Tier, within: str, parameters: Mapping[str, int]) -> EdgeTable:
         tier_ranges = tuple(part.range for part in ranges if part.tier is tier)
         units = _select_ranges(current_units.get(tier, _NO_UNITS), tier_ranges)
-        if _uses_copies(tier, window):
-            units = await _read_versions(context, last_step, versions_sql(tier, within), **parameters)
         if not len(units):
             return NO_EDGES
 

@@ -233,7 +233,7 @@ FROM
 (
     SELECT ts, {view.service_of_span} AS node, resource_id, status, marks, duration, adjusted_count,
         {view.is_request_span} AS is_request, is_request AND {view.is_timed_span} AS is_timed
-    FROM all_spans
+    FROM spans_v2
     WHERE {SPANS_IN_RANGE} AND {selection.in_sample}{traces}{checks}{environment}
 ) AS s{join}
 GROUP BY name

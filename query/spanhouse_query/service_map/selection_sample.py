@@ -33,7 +33,7 @@ _EXACT_SHARE_OF_TIMEOUT = 0.6
 _MAX_EXACT_IDS, _MAX_SAMPLE_IDS = 100_000, 300_000  # each statement has to parse them
 _FEW_IDS = 1000
 """A sample of so few traces would show nearly nothing, and save no time."""
-_COUNT_SQL = f"SELECT count() AS spans FROM all_spans WHERE {SPANS_IN_RANGE}"
+_COUNT_SQL = f"SELECT count() AS spans FROM spans_v2 WHERE {SPANS_IN_RANGE}"
 
 
 async def read_in_time[Result](

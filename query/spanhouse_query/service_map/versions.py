@@ -30,7 +30,7 @@ SELECT
 FROM
 (
     SELECT service::String AS service, resource_id, ts < after_from AS earlier
-    FROM all_spans
+    FROM spans_v2
     WHERE tenant = {{tenant:String}} AND service IN {{services:Array(String)}} AND ({_BEFORE} OR {_AFTER})
     GROUP BY service, resource_id, earlier
 ) AS sent

@@ -94,7 +94,7 @@ SELECT
     count() AS spans,
     sum(adjusted_count) AS requests,
     sumMap(map(if(duration = 0, {ZERO_BUCKET}, {_BUCKET})::Int16, adjusted_count)) AS histogram
-FROM all_spans
+FROM spans_v2
 WHERE {where.sql}
 GROUP BY number
 ORDER BY number
@@ -107,7 +107,7 @@ def exemplars_sql(where: SpanFilter) -> str:
 SELECT
     if(duration = 0, {ZERO_BUCKET}, floor({_BUCKET} / {{width:UInt8}}))::Int32 AS bucket,
     lower(hex(argMax(trace_id, (ts, trace_id)))) AS trace
-FROM all_spans
+FROM spans_v2
 WHERE {where.sql}
 GROUP BY bucket
 """

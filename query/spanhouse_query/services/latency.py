@@ -51,7 +51,7 @@ from spanhouse_query.store_access.time_range import TimeRange
 MAX_POINTS = 1_000 * DEFAULT_POINTS
 """Limit for all series together: the maximum number of series with the default step."""
 _DURATION = f"least(duration, {MAX_DURATION})"
-# Dimensions of the rollups, and their columns in `spans`.
+# Dimensions of the rollups, and their columns in `spans_v2`.
 _ROLLUP_DIMENSIONS = {"service": "service", "operation": "name", "kind": "kind"}
 _FALLBACK = re.compile(r'\|(?=(?:[^"]*"[^"]*")*[^"]*$)')  # a bar outside of quotes
 _PERCENTILE = re.compile(r"[0-9]{1,3}(?:\.[0-9]{1,12})?")
@@ -272,7 +272,7 @@ def exact_sql(
         0 AS client_errors,
         maxIf({_DURATION}, {is_timed})::UInt64 AS largest,
         {exact_percentiles_sql(quantiles, _DURATION, is_timed, is_weighted=is_sampled)} AS percentiles{total}
-    FROM all_spans
+    FROM spans_v2
     WHERE {condition}
     GROUP BY keys, step"""
     return _group_by_series(inner, has_sum=bool(total))

@@ -62,7 +62,7 @@ ORDER BY service, environment, version, start
 """
 FIRST_SPANS_SQL = f"""
 SELECT resource_id, toUnixTimestamp64Nano(min(ts)) AS start
-FROM all_spans
+FROM spans_v2
 WHERE {SPANS_IN_RANGE} AND service IN {{services:Array(String)}}
 GROUP BY resource_id
 """

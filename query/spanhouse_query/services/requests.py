@@ -40,7 +40,7 @@ _FROM_SPANS = f"""
         sumMapIf(map(client_error, adjusted_count), client_error != 0) AS client_errors,
         {{environment:String}}::{TEXT} AS environment, class, ''::{TEXT} AS request, workload, 0. AS graphql_errors,
         entry_type, 0. AS implied_errors
-    FROM all_spans
+    FROM spans_v2
     WHERE {SPANS_IN_RANGE} AND class = 'unknown' AND service IN {{mixed_services:Array(String)}} AND {IN_ENVIRONMENT}
     GROUP BY start, service, operation, kind, entry, class, workload, entry_type"""
 

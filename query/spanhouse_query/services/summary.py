@@ -119,7 +119,7 @@ async def _read_through_cache(reader: Reader, summary: Summary, parts: Sequence[
             return None
         for period, rows in loaded.items():
             # A replica that lags returns fewer spans than the version has, so that the period is read again.
-            version = versions[period] if counts_writes else int(np.sum(rows.columns.get("all_spans", 0)))
+            version = versions[period] if counts_writes else int(np.sum(rows.columns.get("stored_spans", 0)))
             cache.put((summary, period), rows, version)
         entries.update(loaded)
     return [entries[period] or _NO_ROWS for period in requested]
@@ -149,13 +149,13 @@ async def _count_spans(reader: Reader, summary: Summary, parts: Sequence[TierRan
     """Return the number of spans of each period that has some."""
     red = summary.source(parts)
     sql = f"""
-SELECT toUInt32(r.start) AS start, sum(spans) AS all_spans FROM ({red.sql}
+SELECT toUInt32(r.start) AS start, sum(spans) AS stored_spans FROM ({red.sql}
 ) AS r
 WHERE {summary.where}
 GROUP BY start
 """
     rows = await reader.cached_rows(RED_TABLES, sql, **red.parameters)
-    spans = {row["start"] * SECOND_NS: row["all_spans"] for row in rows}
+    spans = {row["start"] * SECOND_NS: row["stored_spans"] for row in rows}
     return {period: spans[period.start] for period in _list_periods(parts) if period.start in spans}
 
 
@@ -165,7 +165,7 @@ async def _read_periods(
     red = summary.source(_cover(periods))
     keys = ", ".join(f"({value})::String::LowCardinality(String) AS {name}" for name, value in summary.keys)
     sql = f"""
-SELECT toUInt32(r.start) AS start, {keys}, sum(r.spans) AS all_spans,
+SELECT toUInt32(r.start) AS start, {keys}, sum(r.spans) AS stored_spans,
     {summary.measures}
 FROM ({red.sql}
 ) AS r

@@ -59,7 +59,7 @@ SELECT
     {exact_percentiles_sql(STANDARD_QUANTILES, _DURATION, is_timed, is_weighted=is_sampled)} AS percentiles,
     toUnixTimestamp64Nano(min(ts)) AS first_seen,
     toUnixTimestamp64Nano(max(ts)) AS last_seen
-FROM all_spans
+FROM spans_v2
 WHERE {where.sql}
 GROUP BY version
 ORDER BY first_seen DESC, version

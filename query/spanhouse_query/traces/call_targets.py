@@ -52,7 +52,7 @@ FROM
     SELECT
         anyIf((name::String, kind::String, peer::String, peer_type = 'database'), is_call) AS call,
         anyIf(service::String, NOT is_call) AS callee
-    FROM all_spans
+    FROM spans_v2
     WHERE tenant = {{tenant:String}} AND ({plan.reach_sql}) AND (is_call OR kind = 'server')
     GROUP BY trace_id, if(is_call, span_id, parent_span_id)
     HAVING max(is_call)

@@ -95,7 +95,7 @@ FROM
             key -> (key::String, substringUTF8(attributes[key], 1, {_MAX_VALUE_LENGTH})),
             arrayFilter(key -> key IN {_KEYS}, mapKeys(attributes))
         ) AS pairs
-    FROM all_spans
+    FROM spans_v2
     WHERE {where}
     ORDER BY {START_NS}
     LIMIT {MAX_SPANS}

@@ -40,7 +40,7 @@ class CopiedTable:
 
 # Zipkin's reporters send spans with shared ids, and parts of a span that differ only in their tags or annotations.
 SPANS = CopiedTable(
-    "all_spans",
+    "spans_v2",
     "important_spans",
     "cityHash64(trace_id, span_id, parent_span_id, ts, duration, kind, resource_id, name, attributes, events)",
 )

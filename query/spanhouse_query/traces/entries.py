@@ -30,7 +30,7 @@ SELECT
     lower(hex(trace_id)) AS id,
     length(arrayIntersect(parents, groupArray(span_id))) < length(parents) AS lacks_parent,
     length(arrayIntersect(calls, parents)) < length(calls) AS lacks_callee
-FROM all_spans
+FROM spans_v2
 PREWHERE %s
 GROUP BY trace_id
 """
@@ -48,7 +48,7 @@ class TraceEntry(BaseModel):
 def entries_sql(extent: TraceExtent, *, in_intervals: bool) -> str:
     return f"""
 SELECT trace_id, service, name, parent_span_id = toFixedString('', 8) AS is_root, attributes
-FROM all_spans
+FROM spans_v2
 PREWHERE {extent.where} AND kind = 'server' AND {_IN_INTERVALS if in_intervals else "true"}
 ORDER BY is_root DESC, {START_NS}, duration DESC
 LIMIT 1 BY trace_id

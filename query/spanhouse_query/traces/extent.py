@@ -43,7 +43,7 @@ SELECT
     lower(hex(trace_id)) AS id, count() AS spans,
     toUnixTimestamp64Nano(min(ts)) AS first, toUnixTimestamp64Nano(max(ts)) AS last,
     countIf(bitAnd(marks, 3) != 0) AS corrected, countIf(bitAnd(marks, 8) != 0) AS truncated
-FROM all_spans
+FROM spans_v2
 WHERE %s
 GROUP BY trace_id
 """
@@ -70,7 +70,7 @@ class TraceExtent:
     first, last: bounds of the column `ts`, in nanoseconds since 1970.
     corrected: number of spans whose times were corrected, see CORRECTED_SPANS.
     truncated: number of spans of which a part was dropped, see TRUNCATED_SPANS.
-    uses: bits for the rarely filled columns that the spans need, see schema/0022_used_columns.sql.
+    uses: bits for the rarely filled columns that the spans need, see native/src/traces/rare_columns.rs.
     has_copies: whether the spans are also read from the copies of important traces.
     """
 
@@ -89,11 +89,6 @@ class TraceExtent:
     @property
     def spans(self) -> int:
         return sum(self.sizes.values())
-
-    @property
-    def table(self) -> str:
-        """Table with the spans. Through the Merge table, ClickHouse could not avoid a replica that lags."""
-        return "all_spans" if self.uses == ALL_COLUMNS else "spans_v2"
 
     @property
     def where(self) -> str:

@@ -18,7 +18,7 @@ _SQL = f"""
 SELECT DISTINCT
     lower(hex(trace_id)) AS trace, lower(hex(span_id)) AS span, service, name, toBool({IS_ERROR}) AS error,
     toUnixTimestamp64Nano(ts) + clock_offset AS start
-FROM all_spans
+FROM spans_v2
 WHERE {SPANS_IN_RANGE} AND has(links.span_id, unhex({{span:String}}))
     AND has(arrayZip(links.trace_id, links.span_id), (unhex({{trace:String}}), unhex({{span:String}})))
 ORDER BY start, trace, span

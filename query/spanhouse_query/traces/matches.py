@@ -37,7 +37,7 @@ def matches_sql(extent: TraceExtent, where: SpanFilter, values: Sequence[str]) -
     return f"""
 WITH (NOT ({where.sql}), {START_NS}, -duration::Int64, parent_span_id != toFixedString('', 8), span_id) AS place
 SELECT trace_id, lower(hex(min(place).5)) AS matching_span, [{columns}]::Array(String) AS typed_values
-FROM all_spans
+FROM spans_v2
 WHERE {extent.where}
 GROUP BY trace_id
 """

@@ -18,7 +18,7 @@ from spanhouse_query.traces.stored_spans import StoredSpan, TypedAttributes, rea
 MAX_MERGED_SPANS = 10_000
 """Merging needs all spans in memory, so more spans are returned as they are stored."""
 
-SHARED_IDS_SQL = f"SELECT {HAS_SHARED_IDS} AS has_shared_ids FROM %s PREWHERE %s"
+SHARED_IDS_SQL = f"SELECT {HAS_SHARED_IDS} AS has_shared_ids FROM spans_v2 PREWHERE %s"
 
 
 async def read_spans(
@@ -37,7 +37,7 @@ async def needs_merging(context: RequestContext, extent: TraceExtent) -> bool:
     """Return whether the spans of some traces can only be read together."""
     if not 1 < extent.spans <= MAX_MERGED_SPANS:
         return False
-    sql = extent.with_copies(SHARED_IDS_SQL % (extent.table, extent.where))
+    sql = extent.with_copies(SHARED_IDS_SQL % extent.where)
     load = partial(context.reader.rows, sql, extent.parameters)
     (row,) = await context.cache.read(("shared ids", *extent.sizes), load, version=tuple(extent.sizes.values()))
     return bool(row["has_shared_ids"])

@@ -39,7 +39,7 @@ def latest_sql(where: SpanFilter, limit: int, *, reads_backwards: bool) -> str:
     if reads_backwards:
         return f"""
 SELECT trace_id, toUnixTimestamp64Nano(ts) AS seen
-FROM all_spans
+FROM spans_v2
 WHERE {_IN_WINDOW} AND {where.sql}
 ORDER BY tenant DESC, {KEY_TIME} DESC, ts DESC
 LIMIT 1 BY trace_id
@@ -47,7 +47,7 @@ LIMIT {limit}
 """
     return f"""
 SELECT trace_id, toUnixTimestamp64Nano(min(ts)) AS seen, count() OVER () AS traces
-FROM all_spans
+FROM spans_v2
 WHERE {_IN_WINDOW} AND {where.sql}
 GROUP BY trace_id
 ORDER BY seen DESC, trace_id

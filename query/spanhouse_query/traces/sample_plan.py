@@ -29,7 +29,7 @@ _ID_RANGE_SQL = f"""
 SELECT hex(min(trace_id)) AS low, hex(max(trace_id)) AS high
 FROM
 (
-    SELECT trace_id FROM all_spans
+    SELECT trace_id FROM spans_v2
     WHERE tenant = {{tenant:String}} AND {KEY_TIME} = toDateTime({{start:Int64}}, 'UTC')
     ORDER BY trace_id DESC LIMIT {{spans:UInt64}}
 )

@@ -36,7 +36,7 @@ FROM
     FROM
     (
         SELECT ({START}, span_id) AS place, 100 + byteSize(name, status_message, attributes, events, links) AS bytes
-        FROM all_spans
+        FROM spans_v2
         WHERE %s
     )
 )
@@ -46,7 +46,7 @@ ORDER BY part
 
 SPAN_SQL = f"""
 SELECT {START} AS start
-FROM all_spans
+FROM spans_v2
 WHERE %s AND span_id = unhex({{span_id:String}})::FixedString(8)
 ORDER BY start
 LIMIT 1
@@ -54,7 +54,7 @@ LIMIT 1
 
 NEXT_PAGE_SQL = f"""
 SELECT DISTINCT {START} AS start, lower(hex(span_id)) AS id
-FROM all_spans
+FROM spans_v2
 WHERE %s
 ORDER BY start, id
 LIMIT 1 OFFSET {{spans:UInt32}}

@@ -26,7 +26,7 @@ class TypedAttributes(NamedTuple):
     """Attributes of a span, an event, a link, a scope or a resource.
 
     pairs: keys and values. All values are strings.
-    types: string with one letter for the type of each value (schema/0001_traces.sql).
+    types: string with one letter for the type of each value (schema/traces.sql).
     """
 
     pairs: Pairs
@@ -154,12 +154,12 @@ def _used_columns(uses: int) -> list[str]:
     return [column for bit, columns in enumerate(_RARE_COLUMNS) if uses >> bit & 1 for column in columns]
 
 
-def spans_sql(table: str, where: str, uses: int) -> str:
+def spans_sql(where: str, uses: int) -> str:
     """Build the SQL query for complete spans. uses: the bits of the rare columns to select."""
     return f"""
 SELECT
     {", ".join([_COMMON_COLUMNS, *_used_columns(uses)])}
-FROM {table}
+FROM spans_v2
 PREWHERE {where}
 """
 
@@ -183,9 +183,7 @@ def _parse(parts: list[_Lines]) -> list[StoredSpan]:
 async def _read_lines(context: RequestContext, extent: TraceExtent, span_range: SpanRange | None, uses: int) -> _Lines:
     where, parameters = range_condition(extent, span_range)
     settings = SMALL_READ if extent.spans <= SMALL_TRACE else None
-    lines = await context.reader.json_lines(
-        extent.with_copies(spans_sql(extent.table, where, uses)), settings=settings, **parameters
-    )
+    lines = await context.reader.json_lines(extent.with_copies(spans_sql(where, uses)), settings=settings, **parameters)
     return _Lines(lines, uses)
 
 

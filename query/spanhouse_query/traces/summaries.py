@@ -153,7 +153,7 @@ FROM
 (
     SELECT trace_id, {_MEASURES}, -{_SORT_COLUMNS[sort]} AS key
     FROM trace_index AS i
-    WHERE {in_days} AND trace_id IN (SELECT trace_id FROM all_spans PREWHERE {where.sql})
+    WHERE {in_days} AND trace_id IN (SELECT trace_id FROM spans_v2 PREWHERE {where.sql})
     GROUP BY trace_id
     HAVING {_HAVING}
 )

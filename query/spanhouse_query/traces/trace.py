@@ -125,7 +125,7 @@ SELECT
     toString({START}) AS start,
     duration AS duration_ns,
     {IS_ERROR}::UInt8 AS failed
-FROM %s
+FROM spans_v2
 PREWHERE %s
 ORDER BY {START}, span_id
 """
@@ -153,7 +153,7 @@ COLUMNS_SCHEMA = {
 async def read_columns(reader: Reader, extent: TraceExtent, page: SpanRange | None = None) -> bytes:
     """Return the spans of a trace as JSON, with an array for each column such as `service`."""
     where, parameters = range_condition(extent, page)
-    sql = extent.with_copies(COLUMNS_SQL % (extent.table, where))
+    sql = extent.with_copies(COLUMNS_SQL % where)
     return await reader.raw(sql, output="JSONColumns", settings=_SETTINGS, **parameters)
 
 

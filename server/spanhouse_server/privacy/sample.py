@@ -38,7 +38,7 @@ LIMIT 1 BY {identity} LIMIT {{limit:UInt32}}
 _LOG_COLUMNS = "body, severity, severity_text, event_name, message_key, level_key, first_member"
 _STATEMENTS = {
     TRACES: _SQL.format(
-        table="all_spans", columns="name, status_message, events, links", time="ts", identity="trace_id, span_id"
+        table="spans_v2", columns="name, status_message, events, links", time="ts", identity="trace_id, span_id"
     ),
     LOGS: _SQL.format(table="logs", columns=_LOG_COLUMNS, time="ts", identity="arrived, position"),
     METRICS: _SQL.format(table="metric_series", columns="metric", time="last_seen", identity="metric, series"),

@@ -38,10 +38,10 @@ SETTINGS skip_unavailable_shards = 1, connections_with_failover_max_tries = 1
 """
 # The next leader computes all minutes again whose spans were stored since the old one's last step, or shortly before.
 _REWIND_EDGES = """
-INSERT INTO edge_progress (id, watermark, settled, version)
-SELECT 2, greatest(min(watermark), toDateTime64(3600, 3, 'UTC')) - INTERVAL 1 HOUR, min(settled),
+INSERT INTO edge_progress (watermark, settled, version)
+SELECT greatest(min(watermark), toDateTime64(3600, 3, 'UTC')) - INTERVAL 1 HOUR, min(settled),
     greatest(toUInt64(toUnixTimestamp64Milli(now64(3))), max(version), (SELECT max(version) + 1 FROM edge_progress))
-FROM (SELECT * FROM {old:Identifier}.edge_progress FINAL ORDER BY id DESC LIMIT 1)
+FROM (SELECT * FROM {old:Identifier}.edge_progress ORDER BY version DESC LIMIT 1)
 """
 _REWIND_METRICS = """
 INSERT INTO metric_arrivals (tenant, until, arrived)

@@ -80,9 +80,9 @@ SELECT
     countIf(status = 'error')::Int64 AS errors,
     countIf(
         parent_span_id != toFixedString('', 8)
-        AND (trace_id, parent_span_id) NOT IN (SELECT trace_id, span_id FROM {extent.table} WHERE {extent.where})
+        AND (trace_id, parent_span_id) NOT IN (SELECT trace_id, span_id FROM spans_v2 WHERE {extent.where})
     )::Int64 AS orphans
-FROM {extent.table}
+FROM spans_v2
 WHERE {extent.where}
 GROUP BY id, name
 ORDER BY id, name

@@ -111,7 +111,7 @@ async def _service_stats(reader: Reader, traces: Sequence[TraceSummary]) -> dict
     extent = extent_of(traces)
     sql = f"""
 SELECT trace_id, service, count() AS spans, countIf(status = 'error') AS errors
-FROM all_spans WHERE {extent.where} GROUP BY trace_id, service ORDER BY service"""
+FROM spans_v2 WHERE {extent.where} GROUP BY trace_id, service ORDER BY service"""
     stats: dict[str, dict[str, ServiceStats]] = {trace.trace_id: {} for trace in traces}
     for row in await reader.rows(sql, extent.parameters):
         stats[row["trace_id"].hex()][row["service"]] = ServiceStats(spanCount=row["spans"], errorCount=row["errors"])

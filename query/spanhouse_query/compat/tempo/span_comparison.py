@@ -32,7 +32,7 @@ WITH chosen AS MATERIALIZED
         {selection.sql} AS selected,
         intDiv(toUnixTimestamp64Nano(ts) - {{from:Int64}}, {{step:Int64}}) AS number,
         adjusted_count AS weight, resource_id, name, kind, status, attributes, attribute_types
-    FROM all_spans
+    FROM spans_v2
     WHERE {where.sql}
 )
 SELECT

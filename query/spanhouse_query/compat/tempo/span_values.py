@@ -28,10 +28,10 @@ class SpanValues:
     def source(self, condition: str) -> str:
         """Return the text after FROM for the spans that satisfy a condition. More conditions can follow with AND."""
         if not self._joins:
-            return f"all_spans WHERE {condition}"
+            return f"spans_v2 WHERE {condition}"
         # A log record can be on another shard than its span. With the subquery, a cluster joins on one server.
         condition = condition.replace(WITHIN_SHARD, "")
-        return f"(SELECT * FROM all_spans WHERE {condition}) AS selected {' '.join(self._joins)} WHERE true"
+        return f"(SELECT * FROM spans_v2 WHERE {condition}) AS selected {' '.join(self._joins)} WHERE true"
 
     def _expression(self, name: Field | Attribute, *, reads_logs: bool) -> str:
         match name:
@@ -39,7 +39,7 @@ class SpanValues:
                 letter = "i" if field == "trace_duration" else "s"
                 return self._join(f"concat('{letter}', {TRACE_FIELDS[field]})", FROM_TRACES)
             case Field("children"):
-                children = self._join("count()", f"FROM all_spans WHERE {SPANS_IN_RANGE}", "parent_span_id")
+                children = self._join("count()", f"FROM spans_v2 WHERE {SPANS_IN_RANGE}", "parent_span_id")
                 return f"concat('i', {children})"
             case Field("event_offset"):
                 return f"if(empty(events.time), '', concat('i', {EVENT_OFFSETS}[1]))"

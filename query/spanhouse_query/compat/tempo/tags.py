@@ -39,7 +39,7 @@ SELECT
         SELECT groupUniqArrayArray(mapKeys(attributes)) FROM resources
         WHERE tenant = {{tenant:String}} AND last_seen >= fromUnixTimestamp64Nano({{since:Int64}}, 'UTC') AND %s
     ) AS resource
-FROM (SELECT attributes, events, links, scope_attributes FROM all_spans WHERE %s LIMIT {SAMPLE_SIZE})
+FROM (SELECT attributes, events, links, scope_attributes FROM spans_v2 WHERE %s LIMIT {SAMPLE_SIZE})
 """
 
 
@@ -56,7 +56,7 @@ async def tempo_tags_v2(context: RequestContext, parameters: TagsParameters) -> 
         where = await build_span_filter(context.reader, parameters.range, node, q=parameters.q)
         resources = "true"
         if node != Everything():
-            resources = f"id IN (SELECT resource_id FROM all_spans PREWHERE {where.sql} LIMIT {SAMPLE_SIZE})"
+            resources = f"id IN (SELECT resource_id FROM spans_v2 PREWHERE {where.sql} LIMIT {SAMPLE_SIZE})"
         bound = {**where.parameters, "since": parameters.range.start}
         (names,) = await query_sample(context.reader, parameters.range, NAMES_SQL % (resources, where.sql), bound)
         tags |= {scope: names[scope] for scope in _SCOPES}

@@ -30,7 +30,7 @@ FROM
 (
     SELECT service, name, key, max(toFloat64OrZero(value)) AS number,
         indexOf({trace_ids:Array(FixedString(16))}, trace_id) <= {affected:UInt32} AS is_affected
-    FROM (SELECT trace_id, service, name, attributes FROM all_spans WHERE %s)
+    FROM (SELECT trace_id, service, name, attributes FROM spans_v2 WHERE %s)
     ARRAY JOIN mapKeys(attributes) AS key, mapValues(attributes) AS value
     WHERE toFloat64OrNull(value) BETWEEN 0 AND 1e12 AND NOT match(key, {excluded:String})
     GROUP BY service, name, key, trace_id

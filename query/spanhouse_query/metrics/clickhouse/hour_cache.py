@@ -23,7 +23,7 @@ _INSERT_DELAY = 120_000
 _MAX_BYTES = 1 << 20
 _BYTES_PER_LABEL_SET = 256
 
-# Hours are (until - 1 h, until], as in 0004_metric_tiers.sql.
+# Hours are (until - 1 h, until], as in schema/metrics.sql.
 _ARRIVALS = """
 SELECT toUnixTimestamp(until) AS until_seconds, toUnixTimestamp64Milli(max(arrived)) AS newest
 FROM metric_arrivals

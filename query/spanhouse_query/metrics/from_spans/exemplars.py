@@ -188,7 +188,7 @@ SELECT
     intDiv(toUnixTimestamp(ts), {{interval:Int64}}) AS number,
     argMax((toUnixTimestamp64Milli(ts), lower(hex(trace_id)), lower(hex(span_id))), duration) AS slowest,
     least(max(duration), {MAX_DURATION}) AS largest
-FROM all_spans
+FROM spans_v2
 WHERE {where}
 GROUP BY {names}, number
 ORDER BY {names}, number

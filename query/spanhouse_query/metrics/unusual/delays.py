@@ -14,7 +14,7 @@ MAX_DELAY = 5 * MINUTE_S
 _MAX_SECONDS = 5
 
 _SQL = f"""
-SELECT service, quantiles(0.1, 0.9)(dateDiff('second', ts, arrived) AS delay) AS seconds FROM all_spans
+SELECT service, quantiles(0.1, 0.9)(dateDiff('second', ts, arrived) AS delay) AS seconds FROM spans_v2
 WHERE {SPANS_IN_RANGE} AND service IN {{services:Array(String)}} AND delay BETWEEN 0 AND {MAX_DELAY}
 GROUP BY service
 """

@@ -82,7 +82,7 @@ def peers_sql(rolled: RolledMinutes, gaps: Sequence[TimeRange], where: str = "tr
         sources.append(f"""
     SELECT resource_id, ts >= {_START} AS is_current, 0 AS rolled_rows,
         {request_measures(f"is_current AND {IS_REQUEST}")}
-    FROM all_spans
+    FROM spans_v2
     WHERE tenant = {{tenant:String}} AND {in_periods("ts", "gap", gaps)} AND {IS_NO_CHECK}
     GROUP BY resource_id, is_current""")
     return f"""

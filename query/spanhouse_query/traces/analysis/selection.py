@@ -67,7 +67,7 @@ class SelectionComparison(BaseModel):
 
 def sizes_sql(all_spans: SpanFilter, selected: SpanFilter) -> str:
     """Build the SQL query that counts all compared spans and those that the user selected."""
-    return f"SELECT count() AS spans, countIf({selected.sql}) AS selected FROM all_spans WHERE {all_spans.sql}"
+    return f"SELECT count() AS spans, countIf({selected.sql}) AS selected FROM spans_v2 WHERE {all_spans.sql}"
 
 
 def values_sql(all_spans: SpanFilter, selected: SpanFilter) -> str:
@@ -97,7 +97,7 @@ FROM
                     splitByString('', attribute_types::String)),
                 [('', ''), ('service', concat('s', service)), ('operation', concat('s', name)),
                  ('kind', concat('s', kind::String)), ('status', concat('s', {OUTCOME}))]) AS pairs
-        FROM all_spans
+        FROM spans_v2
         WHERE {all_spans.sql} AND cityHash64(span_id) % if(chosen, {{of_selected:UInt64}}, {{of_rest:UInt64}}) = 0
     )
     ARRAY JOIN pairs AS pair

@@ -33,7 +33,7 @@ FROM
     SELECT
         lower(hex(trace_id)) AS trace, lower(hex(span_id)) AS span, resource_id, ts,
         toValidUTF8(substringUTF8(attributes['{STACKS_ATTRIBUTE}'], 1, {MAX_STACKS_LENGTH})) AS stacks
-    FROM all_spans
+    FROM spans_v2
     WHERE %s AND duration >= {{threshold:UInt64}} AND stacks != ''
     ORDER BY ts DESC
     LIMIT {_SAMPLE_SIZE}

@@ -17,7 +17,7 @@ SELECT DISTINCT
     id, mapContains(attributes, 'telemetry.sdk.name') AS has_sdk,
     {_values_sql(RESOURCE_HOST_KEYS)} AS hosts
 FROM resources
-WHERE tenant = {{tenant:String}} AND id IN (SELECT resource_id FROM all_spans WHERE %s)
+WHERE tenant = {{tenant:String}} AND id IN (SELECT resource_id FROM spans_v2 WHERE %s)
 """
 SPAN_HOSTS = _values_sql(SPAN_HOST_KEYS)
 """SQL for the host of a Zipkin span, whose resource stands for all instances of a service."""

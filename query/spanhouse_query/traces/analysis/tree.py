@@ -27,7 +27,7 @@ SELECT
     (arrayFirst(e -> e.name = 'exception', events).attributes AS thrown)['exception.type'],
     thrown['exception.message'], substringUTF8(thrown['exception.stacktrace'], 1, {STACK_START}),
     toUnixTimestamp64Nano(ts) + clock_offset - start
-FROM all_spans
+FROM spans_v2
 WHERE %s
 """
 # What `clock_evidence` and `span_hosts` need. OpenTracing's reference FOLLOWS_FROM is stored as a link.
@@ -43,7 +43,7 @@ SELECT
     attributes['opentracing.ref_type'] = 'follows_from' OR arrayExists(
         link -> hex(link.span_id) = hex(parent_span_id) AND link.attributes['opentracing.ref_type'] != 'child_of', links
     ) AS follows_parent
-FROM all_spans
+FROM spans_v2
 WHERE %s AND (kind IN ('client', 'server') OR hosts != ['', ''])
 ORDER BY ts
 LIMIT %d

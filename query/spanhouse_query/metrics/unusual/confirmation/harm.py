@@ -35,7 +35,7 @@ FROM
     SELECT
         arrayFirst(value -> value != '', [{_CLIENT}]) AS client,
         countIf(NOT is_later) AS earlier, countIf(is_later) AS later, countIf(is_later AND {HAS_FAILED}) AS failed
-    FROM all_spans
+    FROM spans_v2
     WHERE {SPANS_IN_RANGE} AND service = {{service:String}} AND {IS_ENTRY} AND %s
     GROUP BY client
 )

@@ -43,7 +43,7 @@ ORDER BY count() DESC LIMIT 1000
 _CLIENT = first_attribute(("enduser.id", "user.id", "session.id", "client.address", "http.client_ip"))
 _CLIENTS_SQL = f"""
 SELECT uniqExactIf({_CLIENT} AS client, {HAS_FAILED}) AS failed, uniqExact(client) AS total
-FROM all_spans WHERE %s AND (%s) AND {IS_ENTRY} AND client != ''
+FROM spans_v2 WHERE %s AND (%s) AND {IS_ENTRY} AND client != ''
 """
 
 
