@@ -3,7 +3,7 @@
     python -m benchmarks.bench_backup load --rate 5000 --seconds 20 --kills 5
     python -m benchmarks.bench_backup scale --millions 2 20
 
-`load` compares the answers for all spans that were acknowledged before the backup. `scale` needs the native module.
+`load` compares the answers for all spans that were acknowledged before the backup.
 """
 
 from __future__ import annotations

@@ -50,8 +50,7 @@ def _compare(clickhouse: TieredServer, start: int) -> list[list[str | float]]:
         log_progress("storing an hour of spans")
         send(server, _requests(start), "HTTP", connections=1, retry=True)
         server.wait_until_stored()
-        for table in ("spans", "spans_v2"):
-            clickhouse.query(f"OPTIMIZE TABLE {table} FINAL")
+        clickhouse.query("OPTIMIZE TABLE spans_v2 FINAL")
         sql = f"SELECT lower(hex(trace_id)) FROM trace_index ORDER BY cityHash64(trace_id) LIMIT {_ROUNDS}"
         ids = [trace_id for (trace_id,) in clickhouse.query(sql)]
         rows = list(_measure("local", server, clickhouse, start, ids))

@@ -16,7 +16,6 @@ from pathlib import Path
 from statistics import median
 
 from opentelemetry.proto.collector.logs.v1.logs_service_pb2 import ExportLogsServiceRequest
-from spanhouse_storage import native
 from spanhouse_storage.frame import read_segment
 
 from benchmarks.load.requests import Request, Scenario, take
@@ -47,7 +46,6 @@ def main() -> None:
     result = {
         **environment(),
         "options": {name: str(value) for name, value in vars(options).items() if name != "save"},
-        "native": native.is_available(),
         "span": span,
         "record": record,
         "cpu_of_record_by_span": round(record["cpu_us"] / span["cpu_us"], 2),

@@ -43,7 +43,7 @@ FROM (SELECT * FROM spans_v2 WHERE ts >= {start:UInt32})
 SETTINGS min_insert_block_size_rows = 400000, min_insert_block_size_bytes = 0, max_threads = 1
 """
 _SAVE_PROGRESS = """
-INSERT INTO edge_progress (id, watermark, settled, version) SELECT 2, now64(3), toDateTime({start:UInt32}), 1
+INSERT INTO edge_progress (watermark, settled, version) SELECT now64(3), toDateTime({start:UInt32}), 1
 """
 _CALLS = "SELECT sum(stored) AS calls FROM service_edges_1m WHERE minute = toDateTime({start:UInt32})"
 _SPANS = "SELECT count() AS spans FROM spans_v2 WHERE toStartOfMinute(ts) = toDateTime({start:UInt32})"

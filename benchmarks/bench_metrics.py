@@ -1,9 +1,9 @@
 """Measure the CPU time and disk space of metric points, and queries over a day of them.
 
-Ingest: requests of 50 services with counters and histograms are validated and inserted as the collector does, with
-spanhouse-native and through the views. Transport and log are the same as for spans and not included. Queries: PromQL
-and the native API, over a day of a counter with 10,000 series and a point every 15 seconds. If `promtool` is installed,
-the disk space in Prometheus is measured as well.
+Ingest: requests of 50 services with counters and histograms are validated and inserted as the collector does.
+Transport and log are the same as for spans and not included. Queries: PromQL and the native API, over a day of a
+counter with 10,000 series and a point every 15 seconds. If `promtool` is installed, the disk space in Prometheus is
+measured as well.
 
     python -m benchmarks.bench_metrics --data-dir DIRECTORY   # later runs reuse the generated data
     python -m benchmarks.bench_metrics --series 1000          # small data set in a temporary directory
@@ -18,7 +18,6 @@ import time
 import uuid
 from collections.abc import Callable
 from contextlib import closing
-from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from statistics import median
@@ -76,11 +75,10 @@ def _parse_options() -> argparse.Namespace:
     return parser.parse_args()
 
 
-def _measure_ingest() -> dict[str, dict[str, float]]:
-    """Return the costs with spanhouse-native and through the views, as medians of interleaved rounds."""
+def _measure_ingest() -> dict[str, float]:
+    """Return the costs, as medians of the rounds."""
     requests = [_create_request(index) for index in range(_REQUESTS)]
     bodies = [request.SerializeToString() for request in requests]
-    rounds: dict[str, list[list[float]]] = {"native": [], "views": []}
     with data_directory() as directory:
         segments = [directory / "all", directory / "single"]
         for segment, content in zip(segments, (requests, requests[:1]), strict=True):
@@ -88,22 +86,19 @@ def _measure_ingest() -> dict[str, dict[str, float]]:
         with closing(open_store(StoreConfig(engine=EmbeddedConfig(path=directory / "engine")))) as store:
             migrate(store)
             store.command("SYSTEM STOP MERGES")  # their CPU time would count for whichever step runs at the time
-            for _ in range(_INGEST_ROUNDS):
-                for way, seconds in rounds.items():
-                    steps = [partial(_validate, bodies), *(partial(_insert, store, segment) for segment in segments)]
-                    seconds.append([_measure_cpu(partial(step, use_views=way == "views")) for step in steps])
-    return {way: _summarize_ingest(*map(median, zip(*seconds, strict=True))) for way, seconds in rounds.items()}
+            steps = [partial(_validate, bodies), *(partial(_insert, store, segment) for segment in segments)]
+            rounds = [[_measure_cpu(step) for step in steps] for _ in range(_INGEST_ROUNDS)]
+    return _summarize_ingest(*map(median, zip(*rounds, strict=True)))
 
 
-def _validate(bodies: list[bytes], *, use_views: bool) -> None:
-    signal = replace(METRICS, validate_natively=lambda *_: None) if use_views else METRICS
+def _validate(bodies: list[bytes]) -> None:
     for body in bodies:
-        validate_request(signal, body, 10**6, Arrival(time.time_ns()))
+        validate_request(METRICS, body, 10**6, Arrival(time.time_ns()))
 
 
-def _insert(store: Store, segment: Path, *, use_views: bool) -> None:
+def _insert(store: Store, segment: Path) -> None:
     """Run the statements that the exporter runs for a segment."""
-    store.insert_segment(segment, uuid.uuid4().hex, METRICS.storage_signal, use_views=use_views)
+    store.insert_segment(segment, uuid.uuid4().hex, METRICS.storage_signal)
     RefusedPoints(METRICS, store).subtract_from(_POINTS)
 
 
@@ -218,13 +213,13 @@ def _format_report(result: dict[str, Any]) -> str:
         ("µs of CPU per point: insert", "", "insert_us"),
         ("ms of CPU: insert of 200 points", "", "insert_of_one_request_ms"),
     ]
-    costs = [(name, goal, *(result["ingest"][way][key] for way in ("native", "views"))) for name, goal, key in figures]
+    costs = [(name, goal, result["ingest"][key]) for name, goal, key in figures]
     sizes = ", ".join(f"{size} in {name.capitalize()}" for name, size in result["bytes_a_point"].items())
     columns = ("name", "first_ms", "median_ms", "cpu_ms", "rss_mb", "goal_ms")
     queries = [(*(row[column] for column in columns), format_outcome(row)) for row in result["queries"]]
     header = ("query", "first ms", "median ms", "CPU ms", "peak MB", "goal ms", "met")
     about = f"{result['machine']}; chDB {result['versions']['chdb']}; {result['series']:,} series; {result['date']}"
-    ingest = markdown_table(("", "goal", "with spanhouse-native", "through the views"), costs)
+    ingest = markdown_table(("", "goal", "result"), costs)
     return f"{about}\n\n{ingest}\nBytes per point: {sizes}.\n\n{markdown_table(header, queries)}"
 
 

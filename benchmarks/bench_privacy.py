@@ -1,4 +1,4 @@
-"""Measure the CPU time that ten typical privacy rules add to ingest, with and without the native module.
+"""Measure the CPU time that ten typical privacy rules add to ingest.
 
 `ingest_us` is the CPU time of `spanhouse up` for each item until all are stored and merged, and `with_rules_us` that
 with the rules. `rules_us` is that of the rules alone, which varies less. Each is the least of the rounds.
@@ -6,14 +6,13 @@ with the rules. `rules_us` is that of the rules alone, which varies less. Each i
 each span of `mesh`.
 
     python -m benchmarks.bench_privacy
-    python -m benchmarks.bench_privacy --workload geo --mode native
+    python -m benchmarks.bench_privacy --workload geo
 """
 
 from __future__ import annotations
 
 import argparse
 import json
-import os
 import random
 import time
 from collections.abc import Sequence
@@ -22,13 +21,11 @@ from ipaddress import IPv4Address, IPv6Address
 from pathlib import Path
 from statistics import median
 from tempfile import TemporaryDirectory
-from unittest.mock import patch
 
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 from spanhouse_collector.privacy.geo import GeoFile
 from spanhouse_collector.privacy.policy import PrivacyPolicy
 from spanhouse_collector.signals import SIGNALS
-from spanhouse_storage import native
 
 from benchmarks.bench_log_ingest import create_log_requests
 from benchmarks.load.requests import Request, Scenario, take
@@ -69,37 +66,31 @@ _SAMPLE_REQUESTS = 40
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--items", type=int, default=1_000_000, help="in each round; a fifth without the module")
+    parser.add_argument("--items", type=int, default=1_000_000, help="in each round")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--workload", choices=_WORKLOAD_RULES, help="by default all")
-    parser.add_argument("--mode", choices=["native", "reduced"], help="by default both")
     parser.add_argument("--save", type=Path, help="save the results to this file")
     options = parser.parse_args()
     result = environment() | {"items": options.items, "rounds": options.rounds}
     with TemporaryDirectory() as name:
         directory = Path(name)
         (directory / "key").write_bytes(_KEY)
-        (directory / "spanhouse_native.py").write_text("raise ModuleNotFoundError('spanhouse_native')\n")
         for workload in [options.workload] if options.workload else _WORKLOAD_RULES:
             (directory / "privacy.yaml").write_text(_WORKLOAD_RULES[workload])
-            for is_native in [options.mode == "native"] if options.mode else [True, False]:
-                items = options.items if is_native else options.items // 5
-                name = f"{workload}, {'with' if is_native else 'without'} the module"
-                result[name] = _compare(directory, workload, items, options.rounds, is_native)
-                log_progress(f"{name}: {result[name]}")
+            result[workload] = _compare(directory, workload, options.items, options.rounds)
+            log_progress(f"{workload}: {result[workload]}")
     print(json.dumps(result, indent=2))
     if options.save:
         write_result(options.save, result)
 
 
-def _compare(directory: Path, workload: str, items: int, rounds: int, is_native: bool) -> dict[str, float]:
+def _compare(directory: Path, workload: str, items: int, rounds: int) -> dict[str, float]:
     signal = "logs" if workload.endswith("logs") else "traces"
     if signal == "logs":
         requests = create_log_requests(items, None)
     else:
         scenario = Scenario("mesh" if workload == "geo" else workload, "SDK")
         requests = take(scenario.stream(min(_SPAN_CYCLE, items)), items)
-    source = "" if is_native else os.pathsep.join([str(directory), os.environ.get("PYTHONPATH", "")])
     flags = [f"--privacy-file={directory / 'privacy.yaml'}", f"--privacy-key-file={directory / 'key'}"]
     geo_file = None
     if workload == "geo":
@@ -110,9 +101,9 @@ def _compare(directory: Path, workload: str, items: int, rounds: int, is_native:
     policy = PrivacyPolicy(directory / "privacy.yaml", key=_KEY, geo_file=geo_file)
     times = [
         (
-            _measure_server(signal, requests, source),
-            _measure_server(signal, requests, source, *flags),
-            _measure_rules(signal, requests[:_SAMPLE_REQUESTS], policy, is_native),
+            _measure_server(signal, requests),
+            _measure_server(signal, requests, *flags),
+            _measure_rules(signal, requests[:_SAMPLE_REQUESTS], policy),
         )
         for _ in range(rounds)
     ]
@@ -155,8 +146,8 @@ def _add_addresses(requests: Sequence[Request], addresses: Sequence[str]) -> lis
     return new_requests
 
 
-def _measure_server(signal: str, requests: Sequence[Request], source: str, *flags: str) -> float:
-    with run_spanhouse(*flags, source=source) as target:
+def _measure_server(signal: str, requests: Sequence[Request], *flags: str) -> float:
+    with run_spanhouse(*flags) as target:
         target.wait_until_idle()
         start = target.cpu_seconds
         require_acceptance(send(target, requests, "HTTP", signal=signal, retry=True), requests)
@@ -164,14 +155,13 @@ def _measure_server(signal: str, requests: Sequence[Request], source: str, *flag
         return _per_item(target.cpu_seconds - start, requests)
 
 
-def _measure_rules(signal: str, requests: Sequence[Request], policy: PrivacyPolicy, is_native: bool) -> float:
+def _measure_rules(signal: str, requests: Sequence[Request], policy: PrivacyPolicy) -> float:
     (rewriter,) = policy.rewriters("default")
-    with patch.object(native, "is_available", lambda: is_native):
-        rewriter.rewrite(SIGNALS[signal], requests[0].body)
-        start = time.thread_time()
-        for request in requests:
-            rewriter.rewrite(SIGNALS[signal], request.body)
-        return _per_item(time.thread_time() - start, requests)
+    rewriter.rewrite(SIGNALS[signal], requests[0].body)
+    start = time.thread_time()
+    for request in requests:
+        rewriter.rewrite(SIGNALS[signal], request.body)
+    return _per_item(time.thread_time() - start, requests)
 
 
 def _per_item(seconds: float, requests: Sequence[Request]) -> float:

@@ -49,8 +49,8 @@ _ROLLUPS = 5
 _ROLLUP_GOAL_MS = 150
 # Generating the data takes a while, so the rollup may have passed the last minute. This moves it back.
 _RESET_PROGRESS = """
-INSERT INTO edge_progress (id, watermark, settled, version)
-SELECT id, watermark, toDateTime({end:Int64}, 'UTC'), version + 1 FROM edge_progress ORDER BY version DESC LIMIT 1
+INSERT INTO edge_progress (watermark, settled, version)
+SELECT watermark, toDateTime({end:Int64}, 'UTC'), version + 1 FROM edge_progress ORDER BY version DESC LIMIT 1
 """
 
 

@@ -20,7 +20,6 @@ from spanhouse_server.configuration.options import Option
 from spanhouse_server.configuration.settings import OPTIONS
 from spanhouse_server.damage_monitor import DamageMetrics
 from spanhouse_server.internal_telemetry.process_metrics import ProcessMetrics
-from spanhouse_server.span_repair import SpanRepairMetrics
 
 from benchmarks.reporting import replace_block
 
@@ -55,7 +54,7 @@ def _declared(metrics: type) -> list[DeclaredMetric]:
 COLLECTOR_METRICS, QUERY_METRICS, ACCESS_METRICS, ALERTING_METRICS, GROUP_METRICS, PROCESS_METRICS = map(
     _declared, (CollectorMetrics, QueryMetrics, AccessMetrics, AlertingMetrics, GroupMetrics, ProcessMetrics)
 )
-DAMAGE_METRICS = _declared(DamageMetrics) + _declared(SpanRepairMetrics)
+DAMAGE_METRICS = _declared(DamageMetrics)
 
 
 def options() -> str:

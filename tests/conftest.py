@@ -25,7 +25,6 @@ from tests.support.children import kill_children, let_children_receive_signals, 
 from tests.support.clickhouse import ClickHouse
 from tests.support.cluster_stores import ClusterStores
 from tests.support.effort import IS_FUZZING
-from tests.support.native import remove_native, require_native
 from tests.support.programs import reduce_path, require_program
 from tests.support.schema import copy_schema
 from tests.support.shard_servers import ShardServers
@@ -198,16 +197,6 @@ def open_shared_store(tmp_path_factory, embedded_stores):
         return
     with SharedEngine(partial(tmp_path_factory.mktemp, "engine")).installed() as engine:
         yield engine.open
-
-
-@pytest.fixture(params=["spans_v2", "spans"], ids=["blocks", "views"])
-def spans_table(request, monkeypatch):
-    """Run a test with and without spanhouse-native, and return the table in which spans are stored."""
-    if request.param == "spans":
-        remove_native(monkeypatch)
-    else:
-        require_native()
-    return request.param
 
 
 @pytest.fixture

@@ -35,7 +35,7 @@ _ENGINE_MEMORY = 3 << 30
 _LIST_MIGRATIONS = """
 import importlib.util, pathlib
 package = pathlib.Path(importlib.util.find_spec("spanhouse_storage").origin).parent
-print(sorted(path.name for path in package.glob("schema/*.sql")))
+print(sorted(path.name for path in package.glob("**/[0-9]*.sql")))
 """
 # A replay of hours takes longer than a round of the rules. Data that is kept must not expire.
 _OPTIONS = (

@@ -9,7 +9,6 @@ from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
-from spanhouse_storage import native
 
 from benchmarks.workloads.otlp import EncodedSpan, encode_resource, encode_scope, encode_varint
 from benchmarks.workloads.workload import ExportedSpan, Workload
@@ -76,8 +75,8 @@ class RequestTemplate:
 
     def fingerprint(self, mask: IdMask) -> Fingerprint:
         """Return the fingerprint of the request that `render` returns for the same mask."""
-        # The native module stores equal copies of a span once.
-        ids = (self.distinct_ids if native.is_available() else self.own_ids) ^ mask.span_id.view("<u8")[0]
+        # Equal copies of a span are stored once.
+        ids = self.distinct_ids ^ mask.span_id.view("<u8")[0]
         return Fingerprint(len(ids), int(np.bitwise_xor.reduce(ids)), int(ids.sum(dtype=np.uint64)))
 
 

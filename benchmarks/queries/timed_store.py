@@ -12,9 +12,8 @@ from typing import Any, NamedTuple
 
 from spanhouse_storage import EmbeddedConfig, QueryPool, Rows, Store, StoreConfig
 from spanhouse_storage.embedded import EmbeddedEngine
-from spanhouse_storage.span_source import SpanSource
 
-_TABLE = re.compile(r"\b(?:FROM|INTO) ([a-z]\w+_\w+|spans|resources)\b")
+_TABLE = re.compile(r"\b(?:FROM|INTO) ([a-z]\w+_\w+|resources)\b")
 
 
 class Instant(NamedTuple):
@@ -58,8 +57,8 @@ class Statement:
 class TimedPool(QueryPool):
     """A query pool that records its statements. CPU times are only valid if statements run one after another."""
 
-    def __init__(self, engine: EmbeddedEngine, config: StoreConfig, span_source: SpanSource) -> None:
-        super().__init__(engine.client, config.query_clients, config.limits, span_source=span_source)
+    def __init__(self, engine: EmbeddedEngine, config: StoreConfig) -> None:
+        super().__init__(engine.client, config.query_clients, config.limits)
         self.statements: list[Statement] = []
 
     async def rows(self, sql: str, *arguments: Any, **options: Any) -> Rows:
@@ -91,7 +90,7 @@ def open_timed_store(path: Path) -> tuple[Store, TimedPool]:
     config = StoreConfig(engine=embedded)
     engine = EmbeddedEngine(embedded)
     store = Store(engine, config)
-    pool = store.queries = TimedPool(engine, config, SpanSource(store.write_count))
+    pool = store.queries = TimedPool(engine, config)
     return store, pool
 
 

@@ -13,7 +13,6 @@ import time
 from collections.abc import Callable, Sequence
 from contextlib import closing
 from functools import partial
-from pathlib import Path
 from statistics import median
 from typing import Any
 
@@ -45,17 +44,16 @@ def main() -> None:
         config = StoreConfig(engine=EmbeddedConfig(path=directory / "engine"))
         with closing(open_store(config)) as store:
             migrate(store)
-            result = _measure_steps(store, directory / "segment", spans, inserts)
-            merges = {table: count_rewrites(store, table, parts) for table in ("spans", "spans_v2")}
+            result = _measure_steps(store, spans, inserts)
+            merges = count_rewrites(store, "spans_v2", parts)
     print(json.dumps(result | {"parts": parts, "part_spans": PART_SPANS, "merges": merges}))
 
 
-def _measure_steps(store: Store, path: Path, spans: int, inserts: int) -> dict[str, Any]:
+def _measure_steps(store: Store, spans: int, inserts: int) -> dict[str, Any]:
     """Measure each step with the same segment. Merges are paused, and measured at the end."""
     requests = Scenario("mesh", "gateway").requests(cycle=spans, spans=spans)
     spans = sum(request.fingerprint.spans for request in requests)
     segment = _create_segment(requests)
-    path.write_bytes(segment)
 
     def measure(function: Callable[[str], object]) -> float:
         # The token differs each time, so that no insert is dropped as a duplicate.
@@ -71,8 +69,7 @@ def _measure_steps(store: Store, path: Path, spans: int, inserts: int) -> dict[s
     store.command("SYSTEM START MERGES")
     steps["one merge of all tables"] = round(_measure_cpu(partial(merge_parts, store)) / spans / inserts, 2)
     store.command("SYSTEM STOP MERGES")
-    views = measure(lambda token: store.insert_segment(path, token, use_views=True))
-    return {"steps": steps, "views": views}
+    return {"steps": steps}
 
 
 def _create_segment(requests: Sequence[Request]) -> bytes:

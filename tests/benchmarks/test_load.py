@@ -9,7 +9,6 @@ from pathlib import Path
 from urllib.parse import quote, urlsplit
 
 import pytest
-from spanhouse_storage import native
 
 from benchmarks.load.requests import Scenario
 from benchmarks.load.senders import ACCEPTED, RETRYABLE
@@ -48,7 +47,7 @@ def test_stored_spans_match_fingerprint_of_requests(tmp_path):
         assert target.backlog == 0
     contents = read_store(tmp_path)
     assert contents.fingerprint == fingerprints[0] + fingerprints[1]
-    assert contents.table_sizes["spans_v2" if native.is_available() else "spans"] > 0
+    assert contents.table_sizes["spans_v2"] > 0
 
 
 @pytest.mark.parametrize("transport", ["gRPC", "HTTP"])

@@ -3,7 +3,6 @@ from collections import Counter
 import numpy as np
 import pytest
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
-from spanhouse_storage import native
 
 from benchmarks.load.requests import generate_requests, gzip, identity, take
 from benchmarks.load.templates import PACKAGINGS, SDK_SPANS, Fingerprint, IdMask, batch_by_sdk
@@ -90,8 +89,8 @@ def test_sdk_requests_have_one_resource_and_limited_size():
 
 def test_fingerprint_matches_span_ids():
     templates = batch_by_sdk(WORKLOADS["hostile"](1, SPANS))
-    stored = set if native.is_available() else list  # the native module stores equal copies in an export once
-    exports = (stored(span.span_id for _, span in decode_templates([template])) for template in templates)
+    # Equal copies in an export are stored once.
+    exports = ({span.span_id for _, span in decode_templates([template])} for template in templates)
     ids = [int.from_bytes(span_id, "little") for export in exports for span_id in export]
     expected = Fingerprint(len(ids), int(np.bitwise_xor.reduce(np.array(ids, np.uint64))), sum(ids) % (1 << 64))
     assert expected == sum((template.fingerprint(MASK) for template in templates), Fingerprint())

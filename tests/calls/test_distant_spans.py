@@ -42,9 +42,9 @@ def statements_for(store, path, spans, time_ns):
 
 
 def searches_regions(statements):
+    # The usual search for parents, whose `side` is a constant, names their traces once.
     return any(
-        "toStartOfMinute(s.arrived) IN" in sql or sql.count("s.trace_id IN") > ("all_spans" in sql)
-        for sql in statements
+        "toStartOfMinute(s.arrived) IN" in sql or sql.count("s.trace_id IN") > ("AS side" in sql) for sql in statements
     )
 
 
@@ -92,14 +92,13 @@ def test_region_with_many_gaps_has_all_its_minutes(embedded):
 
 @pytest.mark.slow
 @pytest.mark.not_on_cluster
-@pytest.mark.parametrize("table", ["spans_v2", "spans"])
-def test_region_does_not_read_the_minutes_between_its_own(embedded, table):
+def test_region_does_not_read_the_minutes_between_its_own(embedded):
     first = int(time.time()) // 86_400 * 86_400 - 86_400
     embedded.command(
-        f"INSERT INTO {table} (tenant, ts) SELECT 'dense', toDateTime({first} + intDiv(number, 10), 'UTC')"
+        f"INSERT INTO spans_v2 (tenant, ts) SELECT 'dense', toDateTime({first} + intDiv(number, 10), 'UTC')"
         " FROM numbers(200000)"
     )
     region = Region(np.array([first, first + 19_800]))
-    sql = f"EXPLAIN ESTIMATE SELECT span_id FROM {table} AS s WHERE {region.spans}"
+    sql = f"EXPLAIN ESTIMATE SELECT span_id FROM spans_v2 AS s WHERE {region.spans}"
     (row,) = embedded.rows(sql, {"tenant": "dense"})
     assert 0 < row["rows"] < 40_000

@@ -81,9 +81,8 @@ def test_many_calls_nearby_are_searched_by_key(embedded, tmp_path):
 
 def test_only_large_ranges_wait_for_others(embedded):
     embedded.command(
-        "INSERT INTO call_halves (tenant, side, kind, minute, key, ts, service, root)"
-        " SELECT 'busy', 'callee', 'server', toDateTime({minute:Int64}, 'UTC'), number,"
-        " toDateTime({minute:Int64}, 'UTC'), 'web', true FROM numbers(1000)",
+        "INSERT INTO spans_v2 (tenant, ts, trace_id, service, kind, sides)"
+        " SELECT 'busy', toDateTime({minute:Int64}, 'UTC'), sipHash128(number), 'web', 'server', 2 FROM numbers(1000)",
         {"minute": MINUTE},
     )
     turns = []

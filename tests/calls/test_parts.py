@@ -14,7 +14,6 @@ from spanhouse_calls.parts import ALL_IDS, ALL_TRACES, Part, TraceShare, split
 from tests.support.call_graphs import call_graph, segments
 from tests.support.clock import NOW, current_time
 from tests.support.effort import examples
-from tests.support.native import require_native
 from tests.support.spans import CLIENT, CONSUMER, PRODUCER, SECOND, SERVER, link_to, request, segment, span
 
 MINUTE = NOW // SECOND // 60 * 60 - 600
@@ -32,10 +31,10 @@ class Tenant:
         self.store, self.directory, self.name = store, directory, secrets.token_hex(6)
         self.statements = []
 
-    def insert(self, bodies, use_views=False):
+    def insert(self, bodies):
         path = self.directory / secrets.token_hex(6)
         path.write_bytes(segment(bodies, tenant=self.name))
-        self.store.insert_segment(path, path.name, use_views=use_views)
+        self.store.insert_segment(path, path.name)
 
     async def read(self, sql, parameters):
         self.statements.append(sql)
@@ -109,7 +108,7 @@ def test_small_minutes_stay_together_and_only_a_giant_trace_is_sliced():
 def test_parts_and_shards_have_the_calls_of_the_whole(tenant, seed):
     rnd = random.Random(seed)
     for bodies in segments(rnd, call_graph(rnd, traces=20, minutes=1, skew=1, at_least=15)):
-        tenant.insert(bodies, use_views=seed % 4 == 3 and rnd.random() < 0.5)
+        tenant.insert(bodies)
     now = current_time() // SECOND // 60 * 60
     minutes = range(now - 3600, now + 3600, 60)
 
@@ -132,7 +131,6 @@ def send_traffic(tenant, calls, messages):
 @pytest.mark.slow
 @pytest.mark.parametrize(("messages", "most"), [(0, 3), (10, 9)])
 def test_few_statements_read_all_traces_however_many_parts_there_are(tenant, messages, most):
-    require_native()
     send_traffic(tenant, calls=1000, messages=messages)
     whole = tenant.match([MINUTE])
 

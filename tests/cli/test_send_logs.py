@@ -17,7 +17,6 @@ from tests.support.command import run_command, running_command, running_server
 from tests.support.earlier_version import FIFTH_COMMIT, extract_earlier_source
 from tests.support.log_files import FORMATS, write_log
 from tests.support.logs import wait_for_records
-from tests.support.native import require_native
 from tests.support.polling import eventually
 from tests.support.ports import free_ports
 from tests.support.stack_traces import TRACES
@@ -145,7 +144,6 @@ def test_stack_traces_are_joined_also_if_a_batch_is_too_large(server, key, tmp_p
 
 
 def test_coloured_stack_trace_of_a_container_is_one_error(server, key, tmp_path):
-    require_native()
     prefix = time.strftime("%Y-%m-%dT%H:%M:%SZ stderr F", time.gmtime())
     lines = [f"{prefix} \x1b[31m{line}\x1b[0m\n" for line in TRACES["java"].split("\n")]
     (tmp_path / "pod.log").write_text("".join(lines))
@@ -204,7 +202,6 @@ def test_batch_that_begins_like_a_file_of_the_collector_is_read_as_lines(server,
 
 
 def test_file_gives_the_same_records_and_errors_in_each_format(tmp_path):
-    require_native()
     long_lines = [json.dumps({"message": "declined", "a": "x" * size, "level": "error"}) for size in (20_000, 70_000)]
     text = "\nDEBUG 0 failed\n\n".join([*TRACES.values(), *long_lines])
     count = 2 * (len(TRACES) + len(long_lines)) - 1

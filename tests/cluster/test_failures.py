@@ -67,12 +67,10 @@ def test_frozen_replica_is_passed_over(cluster, tenant, tmp_path):
 def test_searches_avoid_replicas_that_lag(cluster, tenant, tmp_path):
     async def count_spans(store):
         settings = {"max_replica_delay_for_distributed_queries": 1}
-        result = await store.queries.rows("SELECT count() AS spans FROM all_spans", tenant=tenant, settings=settings)
+        result = await store.queries.rows("SELECT count() AS spans FROM spans_v2", tenant=tenant, settings=settings)
         return result.rows[0]["spans"]
 
     servers = cluster.servers
-    for server in servers.values():
-        server.query(f"TRUNCATE TABLE {SHARD_DATABASE}.spans")  # other tests use the views
     with lagging(servers["s1r1"]), lagging(servers["s2r1"]):
         flags = cluster.flags(servers["s1r2"])
         with running_collector(tmp_path / "collector", *flags) as collector, servers["s2r1"].paused():

@@ -22,10 +22,10 @@ def spans_file(tmp_path, tenant):
     return path
 
 
-def insert_through_each(servers, cluster, path, token, *signal, database=DATABASE, use_views=False):
+def insert_through_each(servers, cluster, path, token, *signal, database=DATABASE):
     for server in servers:
         with cluster.open(server, database) as store:
-            store.insert_segment(path, token, *signal, use_views=use_views)
+            store.insert_segment(path, token, *signal)
 
 
 def test_spans_are_stored_once_on_the_shard_of_their_trace(cluster, tenant, spans_file):
@@ -52,11 +52,10 @@ def test_points_are_stored_once(cluster, tenant, tmp_path):
     assert (all(counts), sum(counts)) == (True, 40)
 
 
-@pytest.mark.parametrize("use_views", [False, True], ids=["blocks", "views"])
-def test_repetition_completes_the_tables_that_views_fill(cluster, tenant, spans_file, use_views):
+def test_repetition_completes_the_tables_that_views_fill(cluster, tenant, spans_file):
     first, *others = cluster.servers.values()
     with failing_inserts(cluster, "red_1d", tenant), pytest.raises(StoreUnavailable, match="fault"):
-        insert_through_each([first], cluster, spans_file, tenant, use_views=use_views)
+        insert_through_each([first], cluster, spans_file, tenant)
     assert count_on_shard(first, tenant, "red_1d") == 0
-    insert_through_each([*reversed(others), first], cluster, spans_file, tenant, use_views=use_views)
+    insert_through_each([*reversed(others), first], cluster, spans_file, tenant)
     assert_stored_once(cluster, tenant, SPANS)

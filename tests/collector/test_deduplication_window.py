@@ -127,7 +127,7 @@ async def test_segment_without_an_attempt_is_stored_even_if_its_spans_exist(star
 @pytest.mark.slow
 async def test_clickhouse_recognizes_a_segment_within_the_window(start, store, data):
     original = write_segment(data, segment([request_body()]), "00000000000000000002-dddddddd")
-    store.insert_segment(original.path, original.token, use_views=original.uses_views)
+    store.insert_segment(original.path, original.token)
     write_events(data, MAX_SAFE_SEGMENTS - 1, attempted_token=original.token)
     async with start() as running:
         await running.wait_for_empty_log()

@@ -12,10 +12,8 @@ from spanhouse_collector.edges.rollup import EdgeRollup
 from spanhouse_collector.edges.tiers import EdgeTiers
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
 
-from tests.support.distant_calls import HOST, HOUR, MINUTE, backdate_views, cases, store_side
+from tests.support.distant_calls import HOST, HOUR, MINUTE, cases, store_side
 from tests.support.edge_rollup_rows import MINUTE_ROWS
-from tests.support.effort import combinations
-from tests.support.native import require_native
 from tests.support.spans import CLIENT, INTERNAL, SERVER, frame, request, span
 
 pytestmark = pytest.mark.slow
@@ -47,24 +45,18 @@ def insert(store, path, tenant, spans, received_at=None):
     store.insert_segment(path, f"{tenant}-{path.name}")
 
 
-@pytest.fixture(scope="module", params=combinations(["native", "views"], SIDES), ids="-".join)
+@pytest.fixture(scope="module", params=SIDES)
 def rolled_up(request, store, tmp_path_factory):
     """Store and roll up one side of each case, and then the other. Return tenant and case by the name of the case."""
-    way, order = request.param
-    sides, use_views = SIDES[order], way == "views"
-    if not use_views:
-        require_native()
+    sides = SIDES[request.param]
     named = {name: (secrets.token_hex(6), case) for name, case in cases().items()}
     by_tenant, folder = dict(named.values()), tmp_path_factory.mktemp("segments")
 
     async def run():
         rollup = create_rollup(store)
         for side in sides:
-            is_first = side == sides[0]
-            store_side(store, folder, by_tenant, side, is_first=is_first, use_views=use_views)
+            store_side(store, folder, by_tenant, side, is_first=side == sides[0])
             await rollup.step()
-            if is_first and use_views:
-                backdate_views(store, by_tenant)
 
     anyio.run(run)
     return named
@@ -93,7 +85,6 @@ async def test_end_of_a_job_does_not_change_the_minutes_of_its_own_steps(store, 
 
 @pytest.mark.anyio
 async def test_spans_that_are_far_apart_and_arrive_far_apart_are_no_call(store, tmp_path):
-    require_native()
     now = time.time_ns()
     caller = span(kind=CLIENT, start=now - 25 * MINUTE, attributes=HOST)
     insert(store, tmp_path / "caller", "apart", {"front": [caller]}, received_at=now - 25 * MINUTE)

@@ -21,8 +21,7 @@ from tests.collector.minute_rollups import (
 )
 from tests.support.call_graphs import DIRECT_MESSAGE, call_graph, segments
 from tests.support.edge_rollup_rows import MINUTE_ROWS
-from tests.support.effort import combinations, examples
-from tests.support.native import require_native
+from tests.support.effort import examples
 from tests.support.spans import (
     CLIENT,
     CONSUMER,
@@ -48,10 +47,10 @@ def store(open_shared_store):
 def insert(store, tmp_path):
     """Return a function that inserts serialized requests of a tenant."""
 
-    def insert_segment(tenant, *bodies, use_views=False):
+    def insert_segment(tenant, *bodies):
         path = tmp_path / f"{tenant}-{time.monotonic_ns()}.frames"
         path.write_bytes(segment(bodies, tenant=tenant))
-        store.insert_segment(path, path.stem, use_views=use_views)
+        store.insert_segment(path, path.stem)
 
     return insert_segment
 
@@ -61,7 +60,7 @@ async def test_edges_equal_those_of_one_query(store, insert):
     rollup = create_rollup(store)
     spans = [sent for _ in range(5) for sent in call_graph(rnd)]
     for bodies in segments(rnd, spans):
-        insert("steps", *bodies, use_views=rnd.random() < 0.3)
+        insert("steps", *bodies)
         if rnd.random() < 0.5:
             await rollup.step()
     await rollup.step()
@@ -70,7 +69,6 @@ async def test_edges_equal_those_of_one_query(store, insert):
 
 @pytest.mark.not_on_cluster
 async def test_queries_do_not_take_a_minute_that_waits_for_spans_for_an_empty_one(store, insert):
-    require_native()
     rollup, start = create_rollup(store), minutes_ago(5)
     insert("lagging", *(serialized(service, span(kind=SERVER, start=start)) for service in ("web", "cart")))
     store.command("CREATE TABLE lagging ENGINE = Log AS SELECT * FROM spans_v2 WHERE service = 'cart'")
@@ -104,20 +102,18 @@ async def test_minute_is_computed_again_only_after_new_spans(store, insert):
     await assert_complete(store, "once")
 
 
-@pytest.mark.parametrize(
-    ("order", "use_views"), combinations([1, -1], [(False, False), (False, True), (True, False)]), ids=str
-)
-async def test_link_to_another_trace_changes_its_minute(store, insert, order, use_views):
-    tenant, start = f"link-{order}-{use_views}", minutes_ago(10)
+@pytest.mark.parametrize("order", [1, -1])
+async def test_link_to_another_trace_changes_its_minute(store, insert, order):
+    tenant, start = f"link-{order}", minutes_ago(10)
     producer = span("send", kind=PRODUCER, start=start, attributes=DIRECT_MESSAGE)
     consumer = span("process", kind=CONSUMER, start=start + 2 * MINUTE)
     consumer.links.append(Span.Link(trace_id=producer.trace_id, span_id=producer.span_id))
     first, second = [serialized("web", producer), serialized("mail", consumer)][::order]
     rollup = create_rollup(store)
 
-    insert(tenant, first, use_views=use_views[0])
+    insert(tenant, first)
     await rollup.step()
-    insert(tenant, second, use_views=use_views[1])
+    insert(tenant, second)
 
     assert await roll_up(rollup, tenant) == [start // SECOND, start // SECOND + 120]
     assert [(edge["client"], edge["server"]) for edge in edges_with_calls(store, tenant)] == [("web", "mail")]
@@ -193,11 +189,10 @@ async def test_internal_parent_may_arrive_while_the_collector_is_stopped(store, 
     await create_rollup(store).step()
     insert("stopped", serialized("web", parent))
     # Pretend that the last step was 49 minutes ago, just after the child arrived.
-    for change in ("call_halves UPDATE arrived = ts", "arrivals UPDATE stored = minute"):
-        store.command(f"ALTER TABLE {change} WHERE tenant = 'stopped' SETTINGS mutations_sync = 1")
+    store.command("ALTER TABLE arrivals UPDATE stored = minute WHERE tenant = 'stopped' SETTINGS mutations_sync = 1")
     store.command(
-        "INSERT INTO edge_progress (id, watermark, settled, version) "
-        "SELECT 2, fromUnixTimestamp64Milli({at:Int64}, 'UTC'), max(settled), max(version) + 1 "
+        "INSERT INTO edge_progress (watermark, settled, version) "
+        "SELECT fromUnixTimestamp64Milli({at:Int64}, 'UTC'), max(settled), max(version) + 1 "
         "FROM edge_progress",
         {"at": start // MILLISECOND + 60_000},
     )

@@ -14,23 +14,19 @@ pytestmark = pytest.mark.anyio
 CALLS = 200_000
 # Of ten calls, nine have a client and a server span. The tenth has only the client span of a database query.
 INSERT_CALLS = """
-INSERT INTO call_halves
-    (tenant, side, minute, key, ts, service, kind, duration, peer_type, peer, trace_id, adjusted_count)
-SELECT 'busy', side, toStartOfMinute(ts), number, ts,
-    if(side = 'caller', 'web', 'cart'), if(side = 'caller', 'client', 'server'),
-    if(side = 'caller', 3000, 1000) + number % 1000,
-    if(side = 'caller' AND number % 10 = 0, 'database', 'none'), if(side = 'caller' AND number % 10 = 0, 'redis', ''),
-    reinterpretAsFixedString(sipHash128(number)), 1
-FROM (
-    SELECT number, arrayJoin(if(number % 10 = 0, ['caller'], ['caller', 'callee'])) AS side,
-        fromUnixTimestamp64Nano({start:Int64} + number, 'UTC') AS ts
-    FROM numbers({calls:UInt64}))
+INSERT INTO spans_v2 (tenant, ts, trace_id, span_id, parent_span_id, service, kind, sides, duration, peer_type, peer)
+WITH toFixedString('client', 8) AS client_id, is_caller AND number % 10 = 0 AS calls_database
+SELECT 'busy', fromUnixTimestamp64Nano({start:Int64} + number, 'UTC'), sipHash128(number),
+    if(is_caller, client_id, toFixedString('server', 8)), if(is_caller, toFixedString('', 8), client_id),
+    if(is_caller, 'web', 'cart'), if(is_caller, 'client', 'server'), if(is_caller, 1, 2),
+    if(is_caller, 3000, 1000) + number % 1000, if(calls_database, 'database', 'none'), if(calls_database, 'redis', '')
+FROM (SELECT number, arrayJoin(if(number % 10 = 0, [true], [true, false])) AS is_caller FROM numbers({calls:UInt64}))
 """
 EDGES = """
 SELECT client, server, sum(e.calls) AS calls, sum(e.client_ns.n) AS client_spans, max(e.slowest.duration) AS slowest,
     count() AS rows
 FROM service_edges_1m AS e
-WHERE (tenant, minute, version) IN (SELECT tenant, minute, max(version) FROM edge_minutes GROUP BY tenant, minute)
+WHERE (tenant, minute, version) IN (SELECT tenant, minute, max(version) FROM edge_versions_1m GROUP BY tenant, minute)
     AND stamp = 0
 GROUP BY client, server ORDER BY client, server
 """

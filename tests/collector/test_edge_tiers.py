@@ -20,11 +20,11 @@ OUTDATED_HOURS = """
 SELECT hour FROM
 (
     SELECT toStartOfHour(minute) AS hour, sum(version) AS stamp
-    FROM (SELECT minute, max(version) AS version FROM edge_minutes WHERE tenant = {tenant:String} GROUP BY minute)
+    FROM (SELECT minute, max(version) AS version FROM edge_versions_1m WHERE tenant = {tenant:String} GROUP BY minute)
     GROUP BY hour
 ) AS minutes
-LEFT JOIN (SELECT hour, max(stamp) AS stamp FROM edge_hours WHERE tenant = {tenant:String} GROUP BY hour) AS hours
-USING hour
+LEFT JOIN (SELECT hour, max(stamp) AS stamp FROM edge_versions_1h WHERE tenant = {tenant:String} GROUP BY hour)
+    AS hours USING hour
 WHERE minutes.stamp > hours.stamp
 """
 
@@ -104,9 +104,8 @@ async def test_late_spans_change_only_their_hour_and_day(store, insert):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("statement", ["INSERT INTO service_edges_1h", "INSERT INTO edge_hours"])
-async def test_hour_is_computed_again_if_another_collector_changes_its_minutes(store, insert, monkeypatch, statement):
-    tenant = f"concurrent-{statement.rpartition('_')[-1]}"
+async def test_hour_is_computed_again_if_another_collector_changes_its_minutes(store, insert, monkeypatch):
+    tenant = "concurrent"
     hour = start_of(HOUR_TIER, 3)
     other_rollup = create_rollup(store)
     await other_rollup.step()  # from now on it computes only minutes, as hours follow a minute later
@@ -115,7 +114,7 @@ async def test_hour_is_computed_again_if_another_collector_changes_its_minutes(s
 
     async def interrupted_execute(sql, *args, **kwargs):
         nonlocal is_interrupted
-        if statement in sql and not is_interrupted:
+        if "INSERT INTO service_edges_1h" in sql and not is_interrupted:
             is_interrupted = True
             insert(tenant, hour + 30 * MINUTE)
             await other_rollup.step()
@@ -178,7 +177,6 @@ async def test_only_superseded_hours_and_days_are_deleted(store, insert):
     async def sweep(version):
         for tier in (HOURS, DAYS):
             await EdgeSweep(store, QueryLimits()).delete_edges(tier, version)
-            await EdgeSweep(store, QueryLimits()).delete_copies(tier, version)
 
     await sweep(min(first.values()))
     assert stored_versions(store, "superseded") == all_versions

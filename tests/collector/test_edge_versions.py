@@ -45,9 +45,7 @@ async def test_each_version_announces_its_edges(store, insert):
         counts = "countIf(stamp = 0) AS edges, groupArrayIf(announced, stamp > 0) AS counts, uniqExact(_part) AS parts"
         rows = store.rows(f"SELECT {counts} FROM {tier.edges} {where}")
         assert rows == [{"edges": edges, "counts": [edges], "parts": 1} for edges in expected], tier.column
-        versions, copies = (store.rows(f"SELECT version FROM {name} {where}") for name in (tier.versions, tier.copies))
-        assert versions == copies
-        assert len(versions) == len(expected)
+        assert len(store.rows(f"SELECT version FROM {tier.versions} {where}")) == len(expected)
 
 
 async def test_minute_waits_for_announced_spans(store, insert):
@@ -81,19 +79,32 @@ async def test_minute_is_published_with_a_warning_after_the_wait(store, insert, 
     assert "1 stored spans of tenant 'lost'" in caplog.text
 
 
-async def test_collector_of_schema_5_adds_minutes_but_replaces_none(store, insert):
-    hour = start_of(HOUR_TIER, 3)
-    insert("upgrade", hour, "web")
-    await create_rollup(store).step()
-    minutes = f"'upgrade', toDateTime(arrayJoin([{hour}, {hour + 60}]), 'UTC'), {time.time_ns() // 1000}"
+@pytest.mark.parametrize("offset", [0, 1 << 48], ids=["first release", "later releases"])
+async def test_new_version_replaces_that_of_an_earlier_release(store, insert, offset):
+    tenant, hour = f"upgrade-{offset}", start_of(HOUR_TIER, 3)
     store.command(
-        "INSERT INTO service_edges_1m (tenant, minute, version, client, client_type, server, server_type, connection,"
-        f" stored, calls) SELECT {minutes}, 'user', 'user', 'old', 'service', 'rpc', 10, 10"
+        "INSERT INTO service_edges_1m (tenant, minute, version, stamp, announced, server, server_type, stored, calls)"
+        " SELECT {tenant:String}, {hour:UInt32}, {version:UInt64}, {version:UInt64} * number, number,"
+        " ['old', ''][number + 1], ['service', 'none'][number + 1], 1 - number, 1 - number FROM numbers(2)",
+        {"tenant": tenant, "hour": hour, "version": time.time_ns() // 1000 - 1_000_000 + offset},
     )
-    store.command(f"INSERT INTO edge_minutes (tenant, minute, version) SELECT {minutes}")
+    assert servers(store, tenant) == ["old"]
+    insert(tenant, hour, "web")
 
     await create_rollup(store).step()
 
-    assert servers(store, "upgrade") == ["web", "old"]
-    hours = store.rows(HOUR_TIER.stored_rows, {"tenant": "upgrade"})
-    assert {row["server"]: row["sum(calls)"] for row in hours} == {"web": 1, "old": 10}
+    assert servers(store, tenant) == ["web"]
+    assert [row["server"] for row in store.rows(HOUR_TIER.stored_rows, {"tenant": tenant})] == ["web"]
+
+
+@pytest.mark.parametrize("stored_id", [1, 2])
+async def test_rollup_continues_from_the_progress_of_an_earlier_release(store, insert, stored_id):
+    tenant, hour = f"progress-{stored_id}", start_of(HOUR_TIER, 1)
+    insert(tenant, hour, "web")
+    await create_rollup(store).step()
+    store.command(f"INSERT INTO edge_progress SELECT * REPLACE ({stored_id} AS id) FROM edge_progress")
+    store.command("DELETE FROM edge_progress WHERE id = 0")
+
+    for minute in (hour + 60, hour + 120):
+        insert(tenant, minute, "web")
+        assert [start for owner, start in await create_rollup(store).step() if owner == tenant] == [minute]

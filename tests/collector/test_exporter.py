@@ -80,10 +80,10 @@ async def test_impossible_duration_counts_as_thirty_days(start, store):
     assert row == {"total": 3 * month, "longest": month}
 
 
-async def test_stop_waits_for_the_current_insert(start, store, data, spans_table, caplog):
+async def test_stop_waits_for_the_current_insert(start, store, data, caplog):
     caplog.set_level("INFO", "spanhouse_collector")
     store.command("CREATE TABLE IF NOT EXISTS waits (waited UInt8) ENGINE = Null")
-    store.command(f"CREATE MATERIALIZED VIEW waits_mv TO waits AS SELECT sleep(1) AS waited FROM {spans_table}")
+    store.command("CREATE MATERIALIZED VIEW waits_mv TO waits AS SELECT sleep(1) AS waited FROM spans_v2")
     try:
         async with start(segment_bytes=1, segment_age=3600) as running:
             for index in range(12):

@@ -34,7 +34,7 @@ def unvalidated_frame(body, spans=1):
 
 
 @pytest.mark.slow
-async def test_refused_request_is_quarantined_and_others_are_stored(start, data, spans_table):
+async def test_refused_request_is_quarantined_and_others_are_stored(start, data):
     frames = [frame(request_body(str(index))) for index in range(9)]
     frames.insert(4, unvalidated_frame(INVALID_BODY))
     write_segment(data, b"".join(frames))
@@ -61,7 +61,7 @@ FIELDS_THAT_CLICKHOUSE_REFUSES = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("fields", FIELDS_THAT_CLICKHOUSE_REFUSES.values(), ids=FIELDS_THAT_CLICKHOUSE_REFUSES)
-async def test_requests_that_only_protobuf_reads_are_stored_in_canonical_form(start, data, fields, spans_table):
+async def test_requests_that_only_protobuf_reads_are_stored_in_canonical_form(start, data, fields):
     """Forty in a row, because this once blocked other requests for half a minute."""
     async with start(segment_age=0.1) as running:
         for index in range(40):
@@ -75,7 +75,7 @@ async def test_requests_that_only_protobuf_reads_are_stored_in_canonical_form(st
 
 
 @pytest.mark.slow
-async def test_span_that_is_sent_again_does_not_make_its_segment_partly_stored(start, spans_table):
+async def test_span_that_is_sent_again_does_not_make_its_segment_partly_stored(start):
     repeated_span = span("again")
     async with start(segment_age=0.5) as running:
         assert (await running.post(request({"web": [repeated_span]}).SerializeToString())).status_code == 200
@@ -153,13 +153,12 @@ def export_without_removing(store, quarantine, original):
 
 
 @pytest.mark.slow
-async def test_partly_stored_segment_is_quarantined_whole(start, store, data, spans_table):
+async def test_partly_stored_segment_is_quarantined_whole(start, store, data):
     original = write_segment(data, segment([request_body("early"), request_body("late")]))
     store.insert_segment(original.path, original.token)
     store.command("CREATE TABLE IF NOT EXISTS late (number UInt8) ENGINE = Null")
     store.command(
-        "CREATE MATERIALIZED VIEW late_mv TO late AS "
-        f"SELECT if(name = 'late', toUInt8(name), 0) AS number FROM {spans_table}"
+        "CREATE MATERIALIZED VIEW late_mv TO late AS SELECT if(name = 'late', toUInt8(name), 0) AS number FROM spans_v2"
     )
     try:
         async with start() as running:
@@ -183,7 +182,7 @@ async def test_only_damaged_frame_is_quarantined_on_export(store, data):
 
 
 @pytest.mark.slow
-async def test_request_beyond_the_memory_limit_does_not_block_others(start, data, spans_table):
+async def test_request_beyond_the_memory_limit_does_not_block_others(start, data):
     write_segment(data, frame(request_body("before")) + memory_bomb() + frame(request_body("after")))
     async with start() as running:
         await running.wait_for_spans(2)

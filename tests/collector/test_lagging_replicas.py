@@ -26,7 +26,6 @@ from tests.collector.minute_rollups import (
 )
 from tests.support.call_graphs import call_graph, segments
 from tests.support.effort import examples
-from tests.support.native import require_native
 from tests.support.spans import CLIENT, SERVER, segment, span
 from tests.support.stores import truncate_tables
 
@@ -64,7 +63,6 @@ class LaggingReplica:
 
 @pytest.fixture(scope="module")
 def store(store):
-    require_native()
     for table in LAGGING_TABLES:
         store.command(f"CREATE TABLE hidden_{table} AS {table}")
     store.is_embedded = False

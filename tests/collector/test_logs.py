@@ -13,14 +13,13 @@ from spanhouse_collector.config import Rate
 from spanhouse_collector.errors import RetryableError
 from spanhouse_collector.signals import LOGS
 from spanhouse_collector.write_ahead_log import LogCapacity
-from spanhouse_storage import Store, StoreUnavailable, native
+from spanhouse_storage import Store, StoreUnavailable
 
 from tests.collector.fault_injection import fail_calls
 from tests.collector.test_deduplication_window import MAX_SAFE_SEGMENTS, write_events
 from tests.collector.test_native_export import export, insert_until
 from tests.collector.traces import request_body, write_segment
 from tests.support.logs import ERROR, logs_request, logs_segment, record
-from tests.support.native import remove_native, require_native
 from tests.support.spans import SECOND, request, span
 
 pytestmark = pytest.mark.anyio
@@ -38,14 +37,6 @@ SELECT
 @pytest.fixture
 def tenant():
     return secrets.token_hex(8)
-
-
-@pytest.fixture(params=["with the module", "without the module"])
-def either_way(request, monkeypatch):
-    if request.param == "with the module":
-        require_native()
-    else:
-        remove_native(monkeypatch)
 
 
 def body(*records, **options):
@@ -66,16 +57,15 @@ def read(store, tenant, columns, table="logs"):
 def refusing(store, table, condition):
     """Let ClickHouse refuse the rows of a table that satisfy a condition."""
     check = f"toUInt8(if({condition}, 'x', '1'))"
-    kind, clause = ("COLUMN", "UInt8 MATERIALIZED") if table == "logs_in" else ("CONSTRAINT", "CHECK")
-    store.command(f"ALTER TABLE {table} ADD {kind} refusal {clause} {check}")
+    store.command(f"ALTER TABLE {table} ADD CONSTRAINT refusal CHECK {check}")
     try:
         yield
     finally:
-        store.command(f"ALTER TABLE {table} DROP {kind} refusal")
+        store.command(f"ALTER TABLE {table} DROP CONSTRAINT refusal")
 
 
 @pytest.mark.slow
-async def test_all_protocols_store_the_valid_records_once(start, store, tenant, either_way):
+async def test_all_protocols_store_the_valid_records_once(start, store, tenant):
     now, trace_id = time.time_ns(), secrets.token_hex(16)
     partly_valid = body(record("old", at=now - 10 * DAY), record("grpc"), record("wrong clock", at=now - 99 * DAY))
     damaged = body(record("café")).replace("é".encode(), b"\xe9!")
@@ -117,7 +107,7 @@ async def test_logs_get_the_service_name_of_their_spans(start, store, tenant):
 
 
 @pytest.mark.slow
-async def test_equal_requests_without_a_time_are_no_repetitions(start, store, tenant, either_way):
+async def test_equal_requests_without_a_time_are_no_repetitions(start, store, tenant):
     failure = record("backup failed")
     failure.time_unix_nano = failure.observed_time_unix_nano = 0
     async with start() as running:
@@ -174,10 +164,8 @@ def test_logs_stop_before_the_disk_is_too_full_for_spans(tmp_path, monkeypatch):
 @pytest.mark.slow
 @pytest.mark.parametrize("last_table", ["logs", "log_arrivals"])
 async def test_interrupted_insert_of_blocks_is_completed(start, store, data, tenant, monkeypatch, last_table):
-    require_native()
     content = logs_segment([logs_request({"web": [record(attributes={"tags": ["a"]}), record()]})], tenant=tenant)
     insert_until(store, monkeypatch, write_segment(data, content, signal="logs"), last_table, LOGS.storage_signal)
-    remove_native(monkeypatch)
     assert (await export(start))["quarantined"] == 0
     assert_stored_once(store, tenant, 2)
     assert read(store, tenant, "DISTINCT service", "log_resources") == [("web",)]
@@ -185,30 +173,17 @@ async def test_interrupted_insert_of_blocks_is_completed(start, store, data, ten
 
 
 @pytest.mark.slow
-async def test_partly_stored_block_is_quarantined_without_the_module(start, store, data, tenant, monkeypatch):
-    require_native()
-    content = logs_segment([logs_request({"web": [record(), record(at=time.time_ns() - 3 * DAY)]})], tenant=tenant)
-    insert_until(store, monkeypatch, write_segment(data, content, signal="logs"), "logs", LOGS.storage_signal)
-    store.command(f"DELETE FROM logs WHERE tenant = '{tenant}' AND ts < now() - INTERVAL 1 DAY")
-    remove_native(monkeypatch)
-    assert (await export(start))["quarantined"] == 1
-    assert read(store, tenant, "count()") == [(1,)]
-
-
-@pytest.mark.slow
-async def test_refused_request_is_quarantined_and_the_others_count_once(start, store, data, tenant, either_way):
+async def test_refused_request_is_quarantined_and_the_others_count_once(start, store, data, tenant):
     texts = ("stored", "refused")
     content = b"".join(logs_segment([logs_request({"web": [record(text)]})], tenant=tenant) for text in texts)
     write_segment(data, content, signal="logs")
-    # ClickHouse runs the views of `logs_in` in any order, so only a refusal before them stops the counts for certain.
-    with refusing(store, "logs" if native.is_available() else "logs_in", "body = 'refused'"):
+    with refusing(store, "logs", "body = 'refused'"):
         assert (await export(start))["quarantined"] == 1
     assert read(store, tenant, "body") == [("stored",)]
     assert_stored_once(store, tenant, 1)
 
 
 async def test_segment_that_fails_after_its_records_is_not_split(start, store, data, tenant):
-    require_native()
     content = b"".join(logs_segment([logs_request({"web": [record()]})], tenant=tenant) for _ in range(2))
     write_segment(data, content, signal="logs")
     with refusing(store, "log_counts_1m", "records > 1"):

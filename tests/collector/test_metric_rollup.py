@@ -8,7 +8,7 @@ import secrets
 import time
 from collections import Counter
 from dataclasses import dataclass
-from itertools import pairwise, takewhile
+from itertools import pairwise
 
 import pytest
 from anyio import CapacityLimiter, create_task_group, to_thread
@@ -16,7 +16,7 @@ from prometheus_client import CollectorRegistry
 from spanhouse_collector.config import RollupConfig
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
 from spanhouse_collector.metric_rollup.rollup import MetricRollup
-from spanhouse_storage import QueryTimeout, Retention, known_migrations, migrate
+from spanhouse_storage import QueryTimeout, Retention
 from spanhouse_storage.engine import METRICS
 from spanhouse_storage.pool import QueryPool
 
@@ -50,11 +50,11 @@ class Point:
 
 @pytest.fixture
 def insert(tmp_path):
-    def insert_points(store, points, *, use_views=False):
+    def insert_points(store, points):
         requests = [metrics_request({"web": [to_metric(point)]}) for point in points]
         path = tmp_path / f"{secrets.token_hex(8)}.frames"
         path.write_bytes(metrics_segment(requests, tenant="t"))
-        store.insert_segment(path, path.stem, METRICS, use_views=use_views)
+        store.insert_segment(path, path.stem, METRICS)
 
     return insert_points
 
@@ -212,27 +212,6 @@ async def test_only_hours_with_new_points_are_computed_again(store, insert):
     assert await create_rollup(store).step() == 0
     insert(store, [Point("gauge", HOUR * 1000, 2.0)])
     assert await create_rollup(store).step() == 1 + 1
-
-
-async def test_upgrade_corrects_hours_in_which_start_times_changed(empty_store, insert):
-    migrations = list(takewhile(lambda migration: migration.name != "metric_start_times", known_migrations()))
-    migrate(empty_store, migrations)
-    start_times = {1200: 1200, 2400: 1200}  # a Collector restarts after 20 minutes
-    points = [Point("counter", time * 1000, 70_000.0 + time, start * 1000) for time, start in start_times.items()]
-    insert(empty_store, points, use_views=True)  # the native module needs the current schema
-    await create_rollup(empty_store).step()
-    for suffix in ("1h", "1d"):
-        empty_store.command(
-            f"INSERT INTO metric_numbers_{suffix} SELECT * REPLACE (70000 AS increase, version + 0.001 AS version,"
-            f" toDateTime64(0, 3, 'UTC') AS first_started) FROM metric_numbers_{suffix} FINAL"
-        )
-    empty_store.command(MAKE_ARRIVALS_OLDER)
-    assert await create_rollup(empty_store).step() == 0
-
-    migrate(empty_store)
-
-    assert await create_rollup(empty_store).step() == 1 + 1
-    assert_windows(empty_store, points)
 
 
 async def test_hours_that_were_rolled_up_with_a_clock_ahead_get_later_points(store, insert, caplog):

@@ -25,7 +25,7 @@ def store(tmp_path_factory):
 
 
 @pytest.mark.slow
-async def test_segments_too_large_for_the_proxy_are_split(start, data, spans_table):
+async def test_segments_too_large_for_the_proxy_are_split(start, data):
     async with start(segment_age=2) as running:
         for size in (60_000, 60_000, 60_000, 200_000, 60_000, 10):
             large_span = span()

@@ -8,7 +8,6 @@ from spanhouse_collector.query_activity import Need, QueryActivity
 
 from tests.collector.traces import request_body
 from tests.support.clock import Clock
-from tests.support.native import require_native
 from tests.support.spans import SECOND, request, span
 
 pytestmark = pytest.mark.anyio
@@ -77,7 +76,6 @@ async def test_query_for_a_trace_waits_only_if_the_log_has_a_span_of_it(start, m
 
 @pytest.mark.slow
 async def test_query_waits_only_for_spans_of_its_tenant_and_time(start, monkeypatch):
-    require_native()
     monkeypatch.setattr(query_activity, "_EAGER_SECONDS", 0.0)
     monkeypatch.setattr(query_activity, "_CATCH_UP_SECONDS", 60.0)
     now = time.time_ns()

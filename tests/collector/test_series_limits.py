@@ -11,7 +11,6 @@ from spanhouse_storage.pool import QueryPool
 
 from tests.collector.fault_injection import fail_calls
 from tests.support.metrics import counter, gauge, histogram, metrics_request, metrics_segment, number
-from tests.support.native import require_native
 from tests.support.past_series import move_series_to_past
 from tests.support.spans import key_values
 
@@ -144,7 +143,6 @@ async def test_series_continue_after_an_outage_of_the_store(store, insert):
     ],
 )
 async def test_services_with_the_most_series_lose_first(store, insert, series, limited):
-    require_native()
     for service, count in series.items():
         insert(series=count, service=service)
     await SeriesLimits(store, MAX_SERIES).attempt()
@@ -156,7 +154,6 @@ async def test_services_with_the_most_series_lose_first(store, insert, series, l
 
 
 async def test_service_of_another_namespace_is_not_limited(store, insert):
-    require_native()
     insert(series=MAX_SERIES, namespace="staging")
     await SeriesLimits(store, MAX_SERIES).attempt()
     insert(first=100, series=1, namespace="staging")

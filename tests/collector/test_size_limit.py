@@ -45,14 +45,14 @@ class LimitedService(Service):
         self.registry, self.rollup = CollectorRegistry(), create_rollup(self.store)
         return SizeLimit(self.store, limit, Retention(), self.rollup, CollectorMetrics(self.registry))
 
-    def send(self, *starts, size=100_000, use_views=False):
+    def send(self, *starts, size=100_000):
         """Store a call and a log record at each time, which together need about `size` bytes."""
         texts = [{f"text{n}": random.randbytes(500).hex() for n in range(size // 1000)} for _ in starts]
         clients = [span(kind=CLIENT, start=at, attributes=text) for at, text in zip(starts, texts, strict=True)]
         servers = [span(kind=SERVER, start=client.start_time_unix_nano, parent=client) for client in clients]
-        self.feed([request({"web": clients, "cart": servers})], tenant="default", use_views=use_views)
+        self.feed([request({"web": clients, "cart": servers})], tenant="default")
         records = [record(at=at, attributes=text) for at, text in zip(starts, texts, strict=True)]
-        store_logs(self.store, logs_request({"web": records}), use_views=use_views)
+        store_logs(self.store, logs_request({"web": records}))
         return clients
 
     def times(self, table="all_spans"):
@@ -81,7 +81,7 @@ async def test_five_times_the_limit_leaves_the_newest_data_and_all_rollups(servi
     job, now = service.start(LIMIT), minutes_ago(0)
     starts = [now - minutes * MINUTE for minutes in (2 * DAY, DAY, *range(102, 4, -1))]
     for first in range(0, 100, 20):
-        service.send(*starts[first : first + 20], use_views=first == 60)
+        service.send(*starts[first : first + 20])
         await job.step()
         assert 0.6 * LIMIT < service.status()["bytes_on_disk"] <= LIMIT
 

@@ -40,7 +40,7 @@ def test_spans_beyond_retention_are_rejected_unless_their_time_is_untrusted(days
 
 
 @pytest.mark.parametrize(("start", "end", "rejected"), [(10, 0, 0), (29, 6, 0), (90, 1, 0), (12, 8, 1), (40, 8, 1)])
-def test_age_of_a_long_span_counts_from_its_end(spans_table, start, end, rejected):
+def test_age_of_a_long_span_counts_from_its_end(start, end, rejected):
     now = 100 * DAY
     body = request({"web": [span(start=now - start * DAY, duration=(start - end) * DAY)]}).SerializeToString()
     assert validate_request(TRACES, body, 10, Arrival(now, now - 7 * DAY)).total.rejected == rejected

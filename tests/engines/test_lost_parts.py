@@ -10,7 +10,6 @@ from spanhouse_storage.lost_parts import insert_and_compare
 
 from tests.engines.engine_server import DATABASE, RELEASES, EngineServer
 from tests.engines.traffic import SPANS_PER_ORDER, orders
-from tests.support.native import require_native
 
 LOST_PARTS = f"SELECT path FROM system.parts WHERE database = '{DATABASE}' AND table IN ('spans_v2', 'red_1m')"
 TOTALS = """
@@ -21,7 +20,6 @@ SELECT (SELECT count() FROM spans_v2) AS spans, (SELECT sum(spans) FROM trace_in
 
 @pytest.mark.parametrize("release", RELEASES)
 def test_restricted_user_stores_the_lost_parts_again(tmp_path, release):
-    require_native()
     now, segment = time.time_ns(), tmp_path / "segment"
     segment.write_bytes(encode_frame("shop", now, orders(now).SerializeToString()))
     engine = EngineServer(tmp_path / "engine", release)

@@ -8,7 +8,6 @@ from spanhouse_storage import METRICS, migrate
 from tests.engines.engine_server import DATABASE, EngineServer
 from tests.engines.traffic import MINUTE, SPANS_PER_ORDER, orders, shop_metrics
 from tests.support.metrics import metrics_segment
-from tests.support.native import require_native
 from tests.support.spans import segment
 
 POINTS = ("metric_numbers", "metric_histograms", "metric_exponential_histograms", "metric_summaries")
@@ -34,7 +33,6 @@ def store_two_tenants(store, path):
 
 
 def test_user_reads_only_its_tenant(tmp_path):
-    require_native()
     with EngineServer(tmp_path / "server", "newest", other_users=USERS) as engine, engine.open() as store:
         migrate(store)
         store_two_tenants(store, tmp_path / "segment")

@@ -51,7 +51,8 @@ def test_wheel_contains_exactly_the_packages(wheel_names):
 
 
 def test_wheel_contains_schema_and_type_markers(wheel_names):
-    assert {"spanhouse_storage/schema/otlp.proto", "spanhouse_storage/schema/0001_traces.sql"} <= wheel_names
+    data_files = ("schema/otlp.proto", "schema/traces.sql", "migrations/scripts/0043_one_layout.sql")
+    assert {f"spanhouse_storage/{name}" for name in data_files} <= wheel_names
     assert {f"{package}/py.typed" for package in PACKAGES} <= wheel_names
 
 

@@ -12,7 +12,6 @@ from tests.packaging.conftest import ROOT
 
 DOCS = ROOT / "docs"
 BUILD_OUTPUT = {"build", "dist", "htmlcov", "native/target", "query/spanhouse_query/static"}
-MIGRATIONS = "core/spanhouse_storage/schema/*.sql"  # Their checksums forbid changes.
 # A path from the root of the repository, or one that climbs to it. Paths within URLs belong to other projects.
 REFERENCE = re.compile(r"(?<![\w/.-])(?:\.\./)*((?:docs/[\w/.-]*\w|\w+/README\.md)(?:#[\w-]+)?)")
 
@@ -28,7 +27,7 @@ def source_files():
         yield from (Path(directory, name) for name in names)
 
 
-FILES = sorted(path for path in source_files() if not path.match(MIGRATIONS))
+FILES = sorted(source_files())
 PAGES = [path for path in FILES if path.suffix == ".md"]
 
 

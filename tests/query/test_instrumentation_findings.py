@@ -136,9 +136,9 @@ HARMLESS = {
 
 @pytest.fixture
 def examine(service, tenant):
-    def ask(scenario=None, *, runs=6, received_at=START + 500 * SECOND, use_views=False, **parameters):
+    def ask(scenario=None, *, runs=6, received_at=START + 500 * SECOND, **parameters):
         if scenario:
-            service.feed(Traffic(scenario, runs).requests, tenant=tenant, received_at=received_at, use_views=use_views)
+            service.feed(Traffic(scenario, runs).requests, tenant=tenant, received_at=received_at)
         return service.get("/api/v1/instrumentation", RANGE | parameters, tenant=tenant)
 
     return ask
@@ -168,8 +168,8 @@ def test_harmless_traces_have_no_finding(examine, scenario):
 
 
 @pytest.mark.slow
-def test_spans_from_views_have_findings(examine):
-    answer = examine(lambda t: (new_trace(t), orphan(t)), use_views=True)
+def test_limit_truncates_the_findings(examine):
+    answer = examine(lambda t: (new_trace(t), orphan(t)))
 
     assert types(answer) == ["broken_propagation", "missing_parent"]
     assert examine(limit=1)["meta"] == {"total": 2, "truncated": True}

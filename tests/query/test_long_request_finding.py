@@ -3,7 +3,6 @@
 import pytest
 
 from tests.query.traffic import RANGE, START
-from tests.support.native import require_native
 from tests.support.spans import INTERNAL, MILLISECOND, SECOND, SERVER, request, span
 
 pytestmark = pytest.mark.slow
@@ -36,7 +35,6 @@ HARMLESS = {
 
 @pytest.fixture
 def find(service, tenant):
-    require_native()
 
     def ask(spans):
         service.feed([request({"chat": spans})], tenant=tenant)

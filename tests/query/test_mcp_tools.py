@@ -28,7 +28,6 @@ from tests.support.clock import current_time, simulated_clock, using_clock
 from tests.support.customers import customer_requests
 from tests.support.logs import logs_request, record, store_logs
 from tests.support.metrics import gauge, number
-from tests.support.native import require_native
 from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, request, span
 from tests.support.stacks import BLOCKED, RETRY, sampled_request, sampled_span
 
@@ -380,7 +379,6 @@ def test_trace_with_a_wrong_clock_has_its_sampled_stacks(call, service, tenant, 
 
 @pytest.mark.slow
 def test_span_that_fails_by_its_attributes_is_shown_as_failed(service, tenant, call):
-    require_native()
     root = span("GET /cart", kind=SERVER, attributes={"http.response.status_code": 503})
     service.feed([request({"proxy": [root]})], tenant=tenant)
 

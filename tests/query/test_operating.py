@@ -11,7 +11,7 @@ from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanE
 from prometheus_client import CollectorRegistry, Counter
 from prometheus_client.parser import text_string_to_metric_families
 from spanhouse_query import QueryConfig, create_app
-from spanhouse_storage import known_migrations
+from spanhouse_storage.versions import SCHEMA_VERSION
 from starlette.testclient import TestClient
 
 from tests.query.service import Service
@@ -79,7 +79,7 @@ def test_status_has_contents_of_store_and_collector(observed_service):
 
     assert (empty["store"]["spans"], empty["store"]["newest_span"]) == (0, None)
     assert (full["store"]["spans"], full["store"]["traces"]) == (3, 1)
-    assert full["store"]["schema_version"] == known_migrations()[-1].version
+    assert full["store"]["schema_version"] == SCHEMA_VERSION
     assert full["store"]["newest_span"] == str(spans["web"][0].start_time_unix_nano)
     assert full["store"]["bytes_on_disk"] > 0
     assert full["ingest"] == INGEST

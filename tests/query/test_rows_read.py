@@ -1,10 +1,6 @@
 """The cost of a request depends on its tenant and time range, not on other stored spans and log records."""
 
-import math
-from functools import partial
-
 import pytest
-from spanhouse_storage import span_source
 
 from tests.query.service import fresh_tenant
 from tests.support.clock import NOW
@@ -30,37 +26,29 @@ REQUESTS = [
     *((f"/api/v1/{path}", {}) for path in ("attributes", "errors", "service-map", "services", "topology")),
     ("/api/v1/select/critical-path", {"q": FILTERS[0]}),
 ]
-# Records of the hour before a time. Each of four services has fewer in five minutes than a granule, as is usual.
-OTHER_LOGS = """
-INSERT INTO logs_in (tenant, ts, service, body, attributes, attribute_types)
-SELECT {tenant:String}, fromUnixTimestamp64Nano({time:Int64} - number::Int64 * 36000000),
-    toString(number % 4), 'a', map('user', 'b'), 's'
-FROM numbers({records:UInt32})
-"""
 
 
-@pytest.fixture(scope="module", params=[False, True], ids=["blocks", "views"])
-def feed(request, service):
-    # Otherwise, queries on a cluster soon check again whether `spans` has rows, and the rows of that check count too.
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(span_source, "MAX_REPLICA_DELAY", math.inf)
-        yield partial(service.feed, use_views=request.param)
+def other_logs(end):
+    """Return records of the hour before a time. Each of four services has fewer in five minutes than a granule."""
+    times = [end - number * 36_000_000 for number in range(5 * OTHER_SPANS)]
+    return logs_request(
+        {str(number): [record("a", at=at, attributes={"user": "b"}) for at in times[number::4]] for number in range(4)}
+    )
 
 
 @pytest.fixture(scope="module")
-def tenant(service, feed):
+def tenant(service):
     """Store a call, and many spans of an earlier hour, an earlier day and another tenant, each in its own part."""
     tenant = fresh_tenant()
     service.store.command("SYSTEM STOP MERGES")
     client = span("call", trace_id=TRACE_ID, kind=CLIENT, start=NOW - 60 * SECOND)
     server = span("GET", parent=client, kind=SERVER, start=NOW - 60 * SECOND, error=True)
     server.events.add(name="exception")
-    feed([request({"web": [client], "cart": [server]})], tenant=tenant)
+    service.feed([request({"web": [client], "cart": [server]})], tenant=tenant)
     for owner, age in ((tenant, 7200), (tenant, 86_400), (fresh_tenant(), 60)):
         start = NOW - age * SECOND
         root = span("other", start=start)
-        feed([request({"web": [span(parent=root, start=start) for _ in range(OTHER_SPANS)]})], tenant=owner)
-    service.get("/api/v1/traces")  # after a write, the first query of spans checks which tables have rows
+        service.feed([request({"web": [span(parent=root, start=start) for _ in range(OTHER_SPANS)]})], tenant=owner)
     return tenant
 
 
@@ -102,8 +90,7 @@ def logs_tenant(service):
     order = record("order 4711", at=NOW - 60 * SECOND, span=root, attributes={"user": "alice"})
     store_logs(service.store, logs_request({"web": [order]}), tenant=tenant)
     for owner, end in ((tenant, EARLIER), (fresh_tenant(), NOW - 60 * SECOND)):
-        service.store.command(OTHER_LOGS, {"tenant": owner, "time": end, "records": 5 * OTHER_SPANS})
-    service.get("/api/v1/traces")  # after a write, the first query of spans checks which tables have rows
+        store_logs(service.store, other_logs(end), tenant=owner)
     return tenant
 
 

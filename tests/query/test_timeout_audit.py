@@ -6,7 +6,6 @@ import pytest
 from spanhouse_query.instrumentation import sample
 
 from tests.query.traffic import RANGE, START, Traffic
-from tests.support.native import require_native
 from tests.support.spans import CLIENT, CONSUMER, INTERNAL, PRODUCER, SECOND, SERVER
 
 HTTP = {"http.request.method": "GET", "url.full": "http://cart/items"}
@@ -145,8 +144,6 @@ def test_fault_has_one_finding(findings_by_scenario, name):
 
 @pytest.mark.parametrize("name", HARMLESS)
 def test_similar_traces_have_no_finding(findings_by_scenario, name):
-    if name == "renewed stream":
-        require_native()  # the reduced mode ignores declared roles
     assert findings_by_scenario[name] == []
 
 

@@ -10,7 +10,6 @@ from typing import NamedTuple
 import pytest
 
 from tests.support.command import running_server
-from tests.support.native import require_native
 from tests.support.polling import eventually
 from tests.support.spans import CLIENT, CONSUMER, INTERNAL, PRODUCER, SECOND, SERVER, group_by_service, request, span
 
@@ -132,7 +131,6 @@ def wait_for_services(server, tenant, count):
 
 @pytest.fixture(scope="module")
 def answers(tmp_path_factory):
-    require_native()
     start, answers = time.time_ns() - 120 * SECOND, {}
     with running_server("up", tmp_path_factory.mktemp("formats") / "data", "--no-alerting") as server:
         for encode in (as_otlp, as_zipkin, as_jaeger):

@@ -33,7 +33,6 @@ from tests.server.stored_days import (
     use_small_granules,
 )
 from tests.support.clock import NOW, Clock, using_clock
-from tests.support.native import require_native
 from tests.support.page_requests import page_requests
 
 pytestmark = pytest.mark.slow
@@ -120,7 +119,6 @@ def measure(store, folder, add_history, clock, rows_read):
 
 
 def test_pages_and_jobs_do_not_read_more_from_a_longer_history(embedded_stores, tmp_path, clock, rows_read):
-    require_native()
     counts = {}
     for days in (3, 30):
         with embedded_stores.open(tmp_path / str(days)) as store:
@@ -134,7 +132,6 @@ def test_pages_and_jobs_do_not_read_more_from_a_longer_history(embedded_stores, 
 def test_rules_overview_and_list_of_metrics_skip_the_pods_of_earlier_months(
     embedded_stores, tmp_path, clock, rows_read
 ):
-    require_native()
     counts = {}
     for pods in (100, 3000):
         with embedded_stores.open(tmp_path / str(pods)) as store:

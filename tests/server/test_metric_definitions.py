@@ -9,7 +9,6 @@ from spanhouse_monitors.primary.group import Group
 from spanhouse_query import create_app
 from spanhouse_server.damage_monitor import DamageMonitor
 from spanhouse_server.internal_telemetry.process_metrics import ProcessMetrics
-from spanhouse_server.span_repair import SpanRepairMetrics
 from spanhouse_storage import DataDirectory, EmbeddedConfig, StoreConfig, open_store
 
 from docs.tables import (
@@ -36,7 +35,6 @@ async def test_server_registers_exactly_the_documented_metrics(tmp_path):
         Alerting(store, AlertingOptions(), registry)
         Group("a", {"a": "http://127.0.0.1:1"}, "key", tmp_path, registry)
         DamageMonitor(store, registry)
-        SpanRepairMetrics(registry)
         ProcessMetrics(registry, service="spanhouse", version="1")
 
     families = [family for family in registry.collect() if family.name.startswith("spanhouse")]

@@ -7,7 +7,6 @@ from spanhouse_server.configuration.span_roles import SPAN_ROLES
 
 from tests.query.service_map.deployments import export
 from tests.support.command import invoke_command, running_server
-from tests.support.native import require_native
 from tests.support.polling import eventually
 from tests.support.spans import CLIENT, INTERNAL, SECOND, SERVER, span
 
@@ -16,7 +15,6 @@ RULES = "chat:GET /poll=stream, *:GET /health*=none, unknown_service:node:step*b
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
-    require_native()
     options = ("--no-alerting", f"--span-roles={RULES}", "--sampling-weight-attribute=SampleRate")
     with running_server("up", tmp_path_factory.mktemp("overrides") / "data", *options) as server:
         yield server

@@ -21,9 +21,7 @@ from spanhouse_storage.cluster.database_move import checks, move_database
 
 from tests.collector.minute_rollups import create_rollup, minutes_ago
 from tests.support.command import invoke_command
-from tests.support.former_key import use_former_key
 from tests.support.metrics import gauge, metrics_request, metrics_segment, number
-from tests.support.native import require_native
 from tests.support.spans import CLIENT, SERVER, request, segment, span
 
 pytestmark = pytest.mark.slow
@@ -38,7 +36,7 @@ INSERT INTO alert_changes (tenant, kind, key, batch) SELECT 't', 'alert', 'a', 7
 INSERT INTO leases (name, epoch, claim) SELECT 'alerting', 1, 7
 """
 LATER_PROGRESS = """
-INSERT INTO edge_progress (id, watermark, version) SELECT 2, now() + 7200, max(version) + 1 FROM edge_progress
+INSERT INTO edge_progress (watermark, version) SELECT now() + 7200, max(version) + 1 FROM edge_progress
 """
 SCHEMA_5 = """
 CREATE OR REPLACE TABLE older.schema_migrations ORDER BY version AS SELECT * FROM schema_migrations WHERE version <= 5
@@ -81,17 +79,6 @@ def insert_call(store, tmp_path, start):
 def contents(store, table):
     final = "" if table in ("spans_v2", "arrivals", "metric_numbers", "alert_changes") else "FINAL"
     return store.rows(f"SELECT count(), sum(cityHash64(formatRow('TSV', *))) FROM {table} {final}")
-
-
-def test_spans_with_the_key_of_earlier_versions_are_repaired_and_moved(store, old, tmp_path):
-    require_native()
-    use_former_key(old)
-    insert_call(old, tmp_path, time.time_ns())
-    expected = contents(old, "spans_v2")
-
-    move_database(store, "old")
-
-    assert contents(store, "spans_v2") == contents(old, "spans_v2") == expected
 
 
 def test_interrupted_move_stores_each_row_once(store, old, tmp_path, monkeypatch):

@@ -12,14 +12,13 @@ from spanhouse_collector import Collector, CollectorConfig, pipeline
 from spanhouse_collector.exporter import partial_inserts, shard_inserts
 from spanhouse_collector.write_ahead_log import Segment
 from spanhouse_collector.write_ahead_log.segment import SegmentShards, create_token
-from spanhouse_storage import DataRefused, RequestTooLarge, Store, StoreError, StoreUnavailable
+from spanhouse_storage import DataRefused, RequestTooLarge, Store, StoreUnavailable
 
 from tests.collector.conftest import wait_until
 from tests.collector.traces import write_segment
 from tests.support.effort import IS_RELEASE
 from tests.support.logs import logs_request, record
 from tests.support.metrics import gauge, metrics_request, number
-from tests.support.native import remove_native
 from tests.support.spans import SERVER, request, segment, span
 
 pytestmark = [pytest.mark.anyio, pytest.mark.slow]
@@ -322,12 +321,6 @@ async def test_quarantine_remembers_the_shard_that_refused(start, store, data, m
     assert_stored_once(store, 1)
 
 
-async def test_collector_without_the_native_module_does_not_start(store, data, monkeypatch):
-    remove_native(monkeypatch)
-    with pytest.raises(StoreError, match="several shards needs the native module"):
-        await Collector(CollectorConfig(otlp_grpc="127.0.0.1:0"), store, data, CollectorRegistry()).start()
-
-
 async def test_one_collector_leads_and_rolls_up_the_spans_of_all(store, tmp_path, data):
     config = CollectorConfig(otlp_grpc="127.0.0.1:0")
     config = replace(config, rollup=replace(config.rollup, every=0.2))
@@ -367,4 +360,4 @@ async def test_one_collector_leads_and_rolls_up_the_spans_of_all(store, tmp_path
 def test_name_of_a_segment_records_its_shards_but_keeps_its_token(tmp_path):
     token, shards = create_token(), SegmentShards(70, frozenset({0, 5, 69}))
     half = Segment(tmp_path / f"{token}{shards.mark}-a.frames", 0, 0)
-    assert (half.token, half.shards, half.uses_views) == (f"{token}-a", shards, not token.endswith("n"))
+    assert (half.token, half.shards) == (f"{token}-a", shards)

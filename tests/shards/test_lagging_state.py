@@ -25,7 +25,7 @@ def test_only_tables_with_state_are_read_from_a_current_replica():
         {"max_replica_delay_for_distributed_queries": 1, "fallback_to_stale_replicas_for_distributed_queries": 1},
     )
     assert from_current_replica(sql, SINGLE_SERVER) == (sql, {})
-    assert from_current_replica("SELECT 1 FROM spans", cluster) == ("SELECT 1 FROM spans", {})
+    assert from_current_replica("SELECT 1 FROM spans_v2", cluster) == ("SELECT 1 FROM spans_v2", {})
 
 
 @pytest.mark.slow

@@ -77,7 +77,7 @@ async def test_statements_avoid_a_server_that_hangs_and_errors_name_its_shard(sh
     try:
         for _ in range(2):
             assert (await pool.rows("SELECT count() AS users FROM access_users")).rows == [{"users": 0}]
-        queries = (pool.rows(f"SELECT count() FROM {table}") for table in ("spans_v2", "spans", "access_users"))
+        queries = (pool.rows(f"SELECT count() FROM {table}") for table in ("spans_v2", "logs", "access_users"))
         first, waiting, unsharded = await asyncio.gather(*queries, return_exceptions=True)
         assert [str(error).partition(":")[0] for error in (first, waiting)] == ["the shard 02 is down"] * 2
         assert (first.__cause__ is not None, waiting.__cause__) == (True, None)  # only the first has tried it

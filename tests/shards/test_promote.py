@@ -21,7 +21,6 @@ from spanhouse_storage.promotion.files import PromotionFiles
 from spanhouse_storage.promotion.tables import read_tables
 from spanhouse_storage.tables import HISTORY, PLACEMENTS, STATE, Placement
 
-from tests.support.native import require_native
 from tests.support.schema import copy_schema
 from tests.support.shard_servers import SHARD_DATABASE
 from tests.support.spans import CLIENT, SECOND, request, segment, span
@@ -39,7 +38,6 @@ WHERE database = currentDatabase() AND table = {table:String} AND default_kind !
 @pytest.fixture
 def data(tmp_path, shards, monkeypatch):
     """Return a data directory whose target are the shards. Blocks have few rows, and failures cause no pause."""
-    require_native()
     directory = DataDirectory(tmp_path)
     copy_schema(directory.engine, retention=True)
     PromotionFiles(directory).write_target(shards.config)

@@ -9,7 +9,6 @@ from tests.query.service import running_service
 from tests.support.clock import NOW
 from tests.support.engine_settings import SERVER_ZONE
 from tests.support.metrics import gauge, metrics_request, metrics_segment, number
-from tests.support.native import require_native
 from tests.support.shard_servers import DATABASE, SHARD_DATABASE
 from tests.support.spans import CLIENT, SECOND, SERVER, request, segment, span
 from tests.support.stores import LIMITS
@@ -23,7 +22,6 @@ _tokens = count()
 
 @pytest.fixture
 def service(shards, tmp_path):
-    require_native()
     with shards.open(limits=LIMITS) as store, running_service(store, tmp_path) as service:
         yield service
 
@@ -104,16 +102,12 @@ def test_spans_of_a_search_by_relations_stay_on_their_shard(service, shards):
     assert sent_bytes() - before < 16 * len(clients) // 4
 
 
-@pytest.mark.parametrize("cause", ["new shard", "views"])
-def test_relations_are_found_in_a_trace_on_two_shards(service, shards, cause):
+def test_relations_are_found_in_a_trace_on_two_shards(service, shards):
     client = span(kind=CLIENT, start=NOW)
     server = request({"cart": [span(parent=client, kind=SERVER, start=NOW)]})
     insert(service, convert(service, segment([request({"web": [client]}).SerializeToString()]), shards=1)[0], 1)
-    if cause == "views":
-        service.feed([server], tenant="default", use_views=True)
-    else:
-        insert(service, convert(service, segment([server.SerializeToString()]), shards=1)[0], 0)
-        shards.query(0, f"INSERT INTO {DATABASE}.shards SELECT now(), ['01', '02']")
+    insert(service, convert(service, segment([server.SerializeToString()]), shards=1)[0], 0)
+    shards.query(0, f"INSERT INTO {DATABASE}.shards SELECT now(), ['01', '02']")
     try:
         assert [trace["spans"] for trace in service.get("/api/v1/traces", RELATED)["traces"]] == [2]
     finally:

@@ -138,7 +138,7 @@ async def test_minute_is_not_published_until_the_task_of_a_killed_collector_is_d
                 assert await anyio.to_thread.run_sync(process.stdout.readline) == "matching\n"
                 while not leader.matched_spans:
                     await anyio.sleep(0.05)
-                assert store.rows("SELECT 1 FROM service_edges_1m UNION ALL SELECT 1 FROM edge_minutes") == []
+                assert store.rows("SELECT 1 FROM service_edges_1m") == []
                 process.kill()
                 monkeypatch.setattr(sharing, "TAKEOVER_SECONDS", 1)
         finally:

@@ -157,7 +157,6 @@ LINES = {
     EMERGENCY: ["nginx: [emerg] bind() failed", "<0>lost"],
 }
 
-# The views of the reduced mode do not have the rules for these lines.
 NATIVE_LINES = {
     0: [
         f"{TIME} I am done",

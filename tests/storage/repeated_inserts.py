@@ -14,7 +14,7 @@ def count_spans(store):
     queries = (
         "SELECT count() AS n FROM all_spans",
         "SELECT sum(spans) AS n FROM trace_index",
-        "SELECT count() AS n FROM (SELECT 1 FROM call_halves UNION ALL SELECT 1 FROM spans_v2 WHERE sides != 0)",
+        "SELECT count() AS n FROM spans_v2 WHERE sides != 0",
         "SELECT sum(requests) AS n FROM red_1m",
         "SELECT sum(requests) AS n FROM red_1d",
     )

@@ -7,24 +7,24 @@ SELECT t.name AS name, t.engine AS engine, c.name AS column
 FROM system.tables AS t
 LEFT JOIN (SELECT table, name FROM system.columns WHERE database = {database:String} AND name ILIKE 'tenant') AS c
     ON t.name = c.table
-WHERE t.database = {database:String} AND t.engine NOT IN ('Null', 'MaterializedView') AND NOT endsWith(t.name, '_in')
+WHERE t.database = {database:String} AND t.engine NOT IN ('Null', 'MaterializedView')
 """
 SHAPES = (
     "SELECT toString(tenant) FROM resources FINAL",
-    "SELECT toString(tenant) FROM all_spans PREWHERE name = ''",
-    "SELECT if(count() = 2, 'own', 'all') FROM all_spans PREWHERE tenant != '' AND name = ''",
-    "SELECT if(count() = 1, 'own', 'all') FROM spans",
-    "SELECT toString(tenant) FROM spans UNION ALL SELECT toString(tenant) FROM trace_index",
-    "(SELECT toString(tenant) FROM spans LIMIT 9) UNION ALL (SELECT toString(tenant) FROM trace_index LIMIT 9)",
+    "SELECT toString(tenant) FROM spans_v2 PREWHERE name = ''",
+    "SELECT if(count() = 1, 'own', 'all') FROM spans_v2 PREWHERE tenant != '' AND name = ''",
+    "SELECT if(count() = 1, 'own', 'all') FROM spans_v2",
+    "SELECT toString(tenant) FROM spans_v2 UNION ALL SELECT toString(tenant) FROM trace_index",
+    "(SELECT toString(tenant) FROM spans_v2 LIMIT 9) UNION ALL (SELECT toString(tenant) FROM trace_index LIMIT 9)",
     "SELECT arrayJoin((SELECT groupArray(toString(tenant)) FROM all_spans))",
     "SELECT arrayJoin(['own', 'other']) AS name WHERE name IN (SELECT tenant FROM all_spans)",
-    "WITH recent AS (SELECT tenant FROM spans) SELECT toString(r.tenant) FROM recent CROSS JOIN resources AS r",
-    "SELECT toString(s.tenant) FROM spans AS s WHERE (SELECT 'own' AS tenant) = 'own'",
-    "SELECT toString(s.tenant) FROM (SELECT 'own' AS x, * FROM spans SETTINGS max_threads = 1) AS s",
-    "SELECT if(count() = 0, 'own', 'all') FROM spans WHERE name || 'other' IN (SELECT tenant FROM all_spans)",
-    "SELECT if(count() = 0, 'own', 'all') FROM spans WHERE name || 'other' IN (SELECT tenant FROM documents)",
-    "SELECT toString(r.tenant) FROM spans AS s INNER JOIN resources AS r ON s.resource_id = r.id",
-    """SELECT if(count() = 0, 'own', 'all') FROM spans WHERE name || 'other' IN (
+    "WITH recent AS (SELECT tenant FROM spans_v2) SELECT toString(r.tenant) FROM recent CROSS JOIN resources AS r",
+    "SELECT toString(s.tenant) FROM spans_v2 AS s WHERE (SELECT 'own' AS tenant) = 'own'",
+    "SELECT toString(s.tenant) FROM (SELECT 'own' AS x, * FROM spans_v2 SETTINGS max_threads = 1) AS s",
+    "SELECT if(count() = 0, 'own', 'all') FROM spans_v2 WHERE name || 'other' IN (SELECT tenant FROM all_spans)",
+    "SELECT if(count() = 0, 'own', 'all') FROM spans_v2 WHERE name || 'other' IN (SELECT tenant FROM documents)",
+    "SELECT toString(r.tenant) FROM spans_v2 AS s INNER JOIN resources AS r ON s.resource_id = r.id",
+    """SELECT if(count() = 0, 'own', 'all') FROM spans_v2 WHERE name || 'other' IN (
         WITH RECURSIVE r AS (SELECT toString(tenant) AS t FROM all_spans UNION ALL SELECT t FROM r WHERE false)
         SELECT t FROM r)""",
 )

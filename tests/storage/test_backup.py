@@ -47,6 +47,6 @@ def test_restore_keeps_waiting_and_expired_data_exactly_once(embedded_stores, tm
                 assert store.rows(COUNTS)[0]["spans"] == 1
                 store.insert_segment(new.path / names[0], "1")
                 store.insert_segment(new.path / names[1], "2")
-            for table in ("spans", "spans_v2", "trace_index", "audit_log", "alert_acts"):
+            for table in ("spans_v2", "trace_index", "audit_log", "alert_acts"):
                 store.command(f"OPTIMIZE TABLE {table} FINAL")
             assert store.rows(COUNTS) == [{"spans": spans, "indexed": spans, "records": records, "rules": 1}]

@@ -115,21 +115,6 @@ def test_engine_reports_which_memory_limit_was_reached(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("original", "replacement"),
-    [(b"\x0a\x03xyz", b"\x0a\x01x\x18\x01"), (b"\x10\x01", b"\x10\x4d")],
-    ids=["two values in one", "number for a boolean"],
-)
-def test_data_that_only_the_engine_rejects_is_refused(store, tmp_path, original, replacement):
-    body = request({"web": [span(attributes={"text": "xyz", "true": True})]}).SerializeToString()
-    assert body.count(original) == 1
-    path = tmp_path / "segment"
-    path.write_bytes(frame(body.replace(original, replacement)))
-    with pytest.raises(DataRefused):
-        store.insert_segment(path, "segment", use_views=True)
-
-
-@pytest.mark.slow
 def test_vanished_server_is_reported_briefly(tmp_path):
     segment = tmp_path / "segment"
     segment.write_bytes(frame(request({"web": [span()]}).SerializeToString()))

@@ -45,17 +45,17 @@ def test_span_is_stored_with_all_fields(store, tmp_path):
 
 
 @pytest.mark.slow
-def test_attribute_values_are_indexed_at_the_insert_and_after_a_merge(store, tmp_path, spans_table):
-    parts = f"""SELECT count() AS parts, (
+def test_attribute_values_are_indexed_at_the_insert_and_after_a_merge(store, tmp_path):
+    parts = """SELECT count() AS parts, (
             SELECT data_compressed_bytes > 0 FROM system.data_skipping_indices
-            WHERE database = currentDatabase() AND table = '{spans_table}' AND name = 'attribute_values') AS indexed
-        FROM system.parts WHERE database = currentDatabase() AND table = '{spans_table}' AND active"""
-    store.command(f"SYSTEM STOP MERGES {spans_table}")
+            WHERE database = currentDatabase() AND table = 'spans_v2' AND name = 'attribute_values') AS indexed
+        FROM system.parts WHERE database = currentDatabase() AND table = 'spans_v2' AND active"""
+    store.command("SYSTEM STOP MERGES spans_v2")
     for token in ("first", "second"):
         insert(store, tmp_path, segment([request({"web": [span(attributes={"k": token})]}).SerializeToString()]), token)
     assert select_row(store, parts) == {"parts": 2, "indexed": 1}
-    store.command(f"SYSTEM START MERGES {spans_table}")
-    store.command(f"OPTIMIZE TABLE {spans_table} FINAL")
+    store.command("SYSTEM START MERGES spans_v2")
+    store.command("OPTIMIZE TABLE spans_v2 FINAL")
     assert select_row(store, parts) == {"parts": 1, "indexed": 1}
 
 
@@ -196,15 +196,7 @@ def test_paths_with_other_special_characters_work(tmp_path, embedded_stores, nam
 
 
 @pytest.mark.slow
-def test_insert_of_a_segment_without_rows_fails(tmp_path, embedded_stores, spans_table):
+def test_insert_of_a_segment_without_rows_fails(tmp_path, embedded_stores):
     # Callers delete inserted segments, so this must not look like success.
     with embedded_stores.open(tmp_path / "engine") as store, pytest.raises(StoreError):
         insert(store, tmp_path, b"")
-
-
-@pytest.mark.slow
-def test_path_that_the_engine_would_read_as_a_pattern_fails(tmp_path, embedded_stores):
-    path = tmp_path / "a{b}"
-    path.write_bytes(segment([request({"web": [span()]}).SerializeToString()]))
-    with embedded_stores.open(tmp_path / "engine") as store, pytest.raises(StoreError):
-        store.insert_segment(path, "segment", use_views=True)

@@ -1,4 +1,4 @@
-"""The rules by which the views convert log records. tests/native compares the native module with them."""
+"""The rules by which log records are converted."""
 
 import pytest
 from spanhouse_storage import LOGS
@@ -32,7 +32,7 @@ def stored(open_shared_store):
         }
     )
     with open_shared_store() as store:
-        store_logs(store, request, tenant="rules", received_at=NOW, use_views=True)
+        store_logs(store, request, tenant="rules", received_at=NOW)
         yield store
 
 
@@ -76,16 +76,15 @@ def test_shape_ignores_variable_words_and_later_lines(stored):
     assert shapes[0] == stored.rows("SELECT cityHash64('user * opened * in * ms') AS shape")[0]["shape"]
 
 
-@pytest.mark.parametrize("use_views", [False, True])
-def test_repeated_segment_is_stored_and_counted_once(stored, tmp_path, use_views):
-    tenant, path = f"repeated-{use_views}", tmp_path / "segment"
+def test_repeated_segment_is_stored_and_counted_once(stored, tmp_path):
+    tenant, path = "repeated", tmp_path / "segment"
     first = logs_request({"web": [record("ab", at=NOW, severity=INFO, attributes={"key": [1]})] * 2})
     second = logs_request({"web": [record("abc", at=NOW, severity=ERROR)]})
     path.write_bytes(
         b"".join(logs_segment([each], tenant=tenant, received_at=NOW + n) for n, each in enumerate([first, second]))
     )
     for _ in range(2):
-        stored.insert_segment(path, tenant, LOGS, use_views=use_views)
+        stored.insert_segment(path, tenant, LOGS)
 
     def read(columns, table):
         return sorted(

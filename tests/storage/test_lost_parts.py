@@ -13,7 +13,6 @@ from spanhouse_storage.leases import Lease
 from spanhouse_storage.lost_parts import COMPARISONS, IDEMPOTENT_TABLES, insert_and_compare, may_have_lost_parts
 
 from tests.engines.traffic import HOUR, MINUTE, order_logs, orders, shop_metrics
-from tests.support.native import require_native
 from tests.support.profile_server import ProfileServer
 
 pytestmark = pytest.mark.slow
@@ -75,7 +74,6 @@ class Case:
 @pytest.fixture(scope="module")
 def restarted(tmp_path_factory):
     """Return a store whose server has lost parts, and the cases by signal and table."""
-    require_native()
     directory = tmp_path_factory.mktemp("lost")
     server = ProfileServer(directory / "server")
     with ExitStack() as stack:

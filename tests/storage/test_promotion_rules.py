@@ -66,7 +66,7 @@ def test_merges_do_not_change_the_time_of_a_row(tables):
 
 
 @pytest.mark.anyio
-@pytest.mark.parametrize(("name", "metric"), [("spans_v2", []), ("spans", []), ("metric_numbers", ["''"])])
+@pytest.mark.parametrize(("name", "metric"), [("spans_v2", []), ("metric_numbers", ["''"])])
 async def test_range_of_keys_reads_only_its_rows(store, name, metric):
     """Otherwise each block would read its whole day."""
     table, start = (await read_tables(store.queries))[name], 1_800_000_000 // 86_400 * 86_400

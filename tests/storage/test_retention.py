@@ -21,20 +21,19 @@ def insert_old_span(store, directory, days):
 
 def count_rows(store):
     """Return the number of rows of tables with daily partitions, whose parts can expire as a whole."""
-    calls = "(SELECT 1 FROM call_halves UNION ALL SELECT 1 FROM spans_v2 WHERE sides != 0)"
-    tables = ("all_spans", "trace_index", calls)
+    tables = ("spans_v2", "trace_index", "arrivals")
     return {table: store.rows(f"SELECT count() AS n FROM {table}")[0]["n"] for table in tables}
 
 
 @pytest.mark.slow
-def test_expired_rows_are_deleted(empty_store, tmp_path, spans_table):
+def test_expired_rows_are_deleted(empty_store, tmp_path):
     migrate(empty_store)
     apply_retention(empty_store, Retention(spans=30 * DAY))
     insert_old_span(empty_store, tmp_path, 0.1)
     insert_old_span(empty_store, tmp_path, 20)
     assert count_rows(empty_store) == dict.fromkeys(count_rows(empty_store), 2)
 
-    assert spans_table in apply_retention(empty_store, SHORT)
+    assert "spans_v2" in apply_retention(empty_store, SHORT)
 
     eventually(lambda: count_rows(empty_store) == dict.fromkeys(count_rows(empty_store), 1))
 

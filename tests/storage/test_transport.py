@@ -57,7 +57,7 @@ def test_repeatable_statement_is_sent_again_with_another_id(balancer, sql):
     assert first == second
 
 
-@pytest.mark.parametrize("sql", ["INSERT INTO edge_minutes SELECT 1", "TRUNCATE TABLE leases"])
+@pytest.mark.parametrize("sql", ["INSERT INTO edge_progress SELECT 1", "TRUNCATE TABLE leases"])
 def test_other_statements_are_sent_once(balancer, sql):
     with pytest.raises(StoreUnavailable, match="does not respond"):
         send(balancer, sql)

@@ -117,23 +117,15 @@ def linked(item, target):
     return item
 
 
-def store_side(store, folder, cases_by_tenant, side, *, is_first, use_views):
+def store_side(store, folder, cases_by_tenant, side, *, is_first):
     """Store the spans of the service `side` of all cases."""
     segments = {}
     for tenant, case in cases_by_tenant.items():
         spans = getattr(case, side)
         arrival = max(item.end_time_unix_nano for item in spans) if is_first and case.is_punctual else None
         body = request({side: spans}).SerializeToString()
-        # Only the native module stores the arrival of a segment.
-        segments.setdefault(None if use_views else arrival, []).append(frame(body, tenant=tenant, received_at=arrival))
+        segments.setdefault(arrival, []).append(frame(body, tenant=tenant, received_at=arrival))
     for frames in segments.values():
         path = folder / secrets.token_hex(8)
         path.write_bytes(b"".join(frames))
-        store.insert_segment(path, path.name, use_views=use_views)
-
-
-def backdate_views(store, cases_by_tenant):
-    """Pretend that the views stored the spans of punctual cases in time. They use the clock of the database."""
-    tenants = [tenant for tenant, case in cases_by_tenant.items() if case.is_punctual]
-    for change in ("call_halves UPDATE arrived = minute", "displaced_spans DELETE"):
-        store.command(f"ALTER TABLE {change} WHERE tenant IN {tenants} SETTINGS mutations_sync = 1")
+        store.insert_segment(path, path.name)

@@ -70,24 +70,6 @@ class GeneratedHistory:
         ]
         self._traces.append(request({service: spans}).SerializeToString())
 
-    def store_upgrade(self, store, tenant, folder, day):
-        """Store two services with a request every few minutes, which lack entry types until a day.
-
-        A third of those of `proxy` have the HTTP status 500 all the time. `shop` begins to fail on that day.
-        """
-        for is_new in (False, True):
-            hours = self.hours[(day <= DAYS) == is_new].tolist()
-            times = [(hour + minute * 60_000) * 10**6 for hour in hours for minute in range(0, 60, 3)]
-            statuses = [{"http.response.status_code": 200 if index % 3 else 500} for index in range(len(times))]
-            pairs = list(zip(times, statuses, strict=True))
-            spans = {
-                "proxy": [span(kind=SERVER, start=at, attributes=status) for at, status in pairs],
-                "shop": [span(kind=SERVER, start=at, error=is_new and 500 in status.values()) for at, status in pairs],
-            }
-            path = folder / uuid.uuid4().hex
-            path.write_bytes(segment([request(spans).SerializeToString()], tenant=tenant))
-            store.insert_segment(path, path.name, use_views=not is_new)
-
     def add_metric(self, service, name, values, attributes=None, resource=None, *, kind=gauge, started=0):
         """Add a point at the end of each hour whose value is not NaN. More values divide the hours evenly."""
         count = max(np.size(values), DAYS.size)

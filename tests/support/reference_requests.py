@@ -8,7 +8,6 @@ from copy import deepcopy
 from itertools import pairwise, takewhile
 
 from opentelemetry.proto.trace.v1.trace_pb2 import Status
-from spanhouse_storage import native
 
 from tests.support.reference_peers import is_empty, operation
 from tests.support.spans import CLIENT, CONSUMER, PRODUCER, SECOND, SERVER
@@ -30,7 +29,7 @@ def find_nested_servers(spans):
             chain.append(parent)
         while chain and not _is_entry(chain[-1]):
             chain.pop()
-        if native.is_available() and chain:
+        if chain:
             pairs = takewhile(lambda pair: _is_within(*pair), pairwise(filter(_is_entry, chain)))
             outermost = [span, *(outer for _, outer in pairs)][-1]
             chain = chain[: chain.index(outermost) + 1]
@@ -67,8 +66,6 @@ def find_requests(spans, service):
     nested = {span_key(chain[0]) for chain in find_nested_servers(spans)}
     candidates = (span for name, span in with_nested_failures(spans) if name == service)
     entries = [span for span in candidates if _is_entry(span) and span_key(span) not in nested]
-    if not native.is_available():
-        return entries
     entries = [span for span in entries if not is_idle(span)]
     first_day = min((_day(span) for span in entries if span.kind not in (CLIENT, PRODUCER)), default=math.inf)
     return [span for span in entries if span.kind not in (CLIENT, PRODUCER) or _day(span) < first_day]

@@ -6,15 +6,18 @@ import re
 from collections.abc import Awaitable, Callable
 from typing import Any
 
-from spanhouse_storage import QueryLimits, QueryPool, Rows, Store, StoreUnavailable, known_migrations, migrate
+from spanhouse_storage import QueryLimits, QueryPool, Rows, Store, StoreUnavailable
 from spanhouse_storage.cluster.layout import Layout
+from spanhouse_storage.schema.definitions import table_statements
 
 Statement = Callable[[], Awaitable[None]]
 
 
 def create_alerting_tables(store: Store) -> None:
     """Create only the tables of leases and alerting, which is much faster than the whole schema."""
-    migrate(store, [migration for migration in known_migrations() if migration.name == "alerting"])
+    statements = table_statements({})
+    for table in ("leases", "alert_changes", "alert_acts"):
+        store.command(statements[table])
 
 
 async def lose_response(statement: Statement) -> None:

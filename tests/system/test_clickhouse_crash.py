@@ -9,7 +9,6 @@ from spanhouse_runtime.units import SECOND_NS
 
 from tests.engines.answers import QUIET
 from tests.support.command import running_server
-from tests.support.native import require_native
 from tests.support.polling import eventually
 from tests.support.profile_server import ProfileServer
 from tests.support.programs import require_program, skip_or_fail
@@ -63,7 +62,6 @@ def send_during_crash(directory, table, partition_format):
     ("table", "partition_format"), [("spans_v2", "%Y%m%d"), ("red_1m", "%Y%m"), ("red_1h", "%Y%m")]
 )
 def test_segment_is_stored_once(tmp_path, table, partition_format):
-    require_native()
 
     totals, quarantined = send_during_crash(tmp_path, table, partition_format)
 

@@ -169,7 +169,7 @@ def test_deletion_removes_rows_and_objects(start, old_trace, clickhouse, s3):
         assert count(server, f"/api/v1/traces?{OLD}&q=bob") == count(server, f"/api/v1/logs?{OLD}&q=bob") == 0
         assert count(server, old_trace) == 1
     assert not clickhouse.query("SELECT name FROM system.parts WHERE active AND has_lightweight_delete")
-    for table in ("spans", "spans_v2", "logs"):  # by itself, the server does this after eight minutes
+    for table in ("spans_v2", "logs"):  # by itself, the server does this after eight minutes
         clickhouse.query(f"ALTER TABLE {table} MODIFY SETTING old_parts_lifetime = 0")
         clickhouse.query(f"SYSTEM START CLEANUP {table}")
     eventually(lambda: before - s3.list_objects())

@@ -37,7 +37,7 @@ def data(directory, tmp_path):
 
 
 def first_span_part(data):
-    return active_parts(data / "engine", "spans_v2", "spans")[0]
+    return active_parts(data / "engine", "spans_v2")[0]
 
 
 def command(data, *arguments, exit_code=0):

@@ -14,9 +14,10 @@ from spanhouse_server.configuration.settings import Settings
 from spanhouse_server.store_setup import prepare_for_inserts
 from spanhouse_storage import check_schema
 from spanhouse_storage.expiry_hold import ExpiryHold
-from spanhouse_storage.migrations import _record, known_migrations
+from spanhouse_storage.migrations.history import record_version
 from spanhouse_storage.retention import read_unfinished_changes
 from spanhouse_storage.spare_space import SPARE_BYTES
+from spanhouse_storage.versions import SCHEMA_VERSION
 
 from tests.support.command import running_server
 from tests.support.polling import eventually
@@ -98,9 +99,8 @@ def test_shorter_retention_frees_space_and_the_wal_is_stored(full_disk):
 @pytest.mark.not_on_cluster
 def test_mutation_that_an_earlier_version_has_left_is_no_obstacle(full_disk, embedded_stores):
     with embedded_stores.reopen(full_disk / "engine") as store:
-        for table in ("spans", "spans_v2"):
-            ttl = f"toDateTime(ts) + toIntervalSecond({3 * DAY})"
-            store.command(f"ALTER TABLE {table} MODIFY TTL {ttl} SETTINGS alter_sync = 0")
+        ttl = f"toDateTime(ts) + toIntervalSecond({3 * DAY})"
+        store.command(f"ALTER TABLE spans_v2 MODIFY TTL {ttl} SETTINGS alter_sync = 0")
         assert read_unfinished_changes(store)
 
     assert_recovers(full_disk, "--retention-spans=3d")
@@ -110,7 +110,7 @@ def test_mutation_that_an_earlier_version_has_left_is_no_obstacle(full_disk, emb
 def test_expired_data_makes_room_for_a_migration(full_disk, embedded_stores, caplog):
     with embedded_stores.reopen(full_disk / "engine") as store:
         store.command("TRUNCATE TABLE schema_migrations")
-        _record(store, known_migrations()[:-1])
+        record_version(store, SCHEMA_VERSION - 1, "earlier")
         fill(full_disk, free=MIB // 2)  # as if a merge took what the start has released
 
         prepare_for_inserts(store, Settings(retention_spans=3 * DAY), AsyncExitStack())

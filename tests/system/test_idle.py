@@ -18,7 +18,7 @@ pytestmark = pytest.mark.slow
 
 WINDOW = 8
 # Without the native module, views fill all tables from one insert.
-POINTS_STORED = re.compile("INSERT INTO (metric_series|otlp_metrics_in)")
+POINTS_STORED = re.compile("INSERT INTO metric_series")
 RULES = [
     {"alert": "Silent", "expr": f"absent_over_time(heartbeat[{WINDOW}s]) and on () last_over_time(heartbeat[1h])"},
     {"alert": "Busy", "expr": "sum(rate(traces_spanmetrics_calls_total[1m])) > 100"},

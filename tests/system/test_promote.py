@@ -20,7 +20,6 @@ from tests.alerting.service.files import write_files
 from tests.support.command import invoke_command, run_command, running_command, running_server
 from tests.support.logs import logs_request, record
 from tests.support.metrics import gauge, metrics_request, number
-from tests.support.native import require_native
 from tests.support.polling import eventually
 from tests.support.schema import copy_schema
 from tests.support.spans import CLIENT, SECOND, SERVER, request, span
@@ -90,7 +89,6 @@ def post(server, path, body):
 
 
 def test_killed_server_moves_to_shards_and_loses_nothing(tmp_path, shards):
-    require_native()
     data, history, stopping, servers = DataDirectory(tmp_path / "data"), History(), Event(), []
     files = PromotionFiles(data)
 

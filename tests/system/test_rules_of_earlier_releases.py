@@ -8,7 +8,6 @@ import pytest
 
 from tests.support.command import invoke_command, running_server
 from tests.support.logs import logs_request, record, wait_for_records
-from tests.support.native import require_native
 from tests.support.polling import MAX_SECONDS, eventually
 from tests.support.spans import PRODUCER, SECOND, request, span
 from tests.system.api import wait_for_rollup, wait_for_spans
@@ -26,7 +25,6 @@ WARNINGS = {"Divided": "trace_id", "Level": "detected_level", "Spaces": "other s
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
-    require_native()
     with running_server("up", tmp_path_factory.mktemp("rules") / "data", "--no-local-agent") as server:
         at = time.time_ns() - 300 * SECOND
         line = '{"msg":"declined","code":7}'

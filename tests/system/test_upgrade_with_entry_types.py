@@ -10,7 +10,6 @@ import pytest
 
 from tests.support.command import running_server
 from tests.support.earlier_version import SIXTH_COMMIT, extract_earlier_source, provide_earlier_native
-from tests.support.native import require_native
 from tests.support.polling import eventually
 from tests.support.spans import CLIENT, CONSUMER, INTERNAL, MILLISECOND, SECOND, SERVER, request, span
 from tests.system.api import is_log_empty, wait_for_rollup
@@ -89,7 +88,6 @@ def upgrade():
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory, pytestconfig, upgrade):
-    require_native()
     directory = tmp_path_factory.mktemp("release")
     path = extract_earlier_source(directory / "source", SIXTH_COMMIT)
     provide_earlier_native(directory / "source", SIXTH_COMMIT, pytestconfig.cache.mkdir("spanhouse-sixth-native"))

@@ -21,7 +21,7 @@ def server(tmp_path_factory):
         server.export(request({"shop": [span() for _ in range(7)]}))
         wait_for_spans(server, 7)
         server.stop()
-    damage(largest_file(active_parts(data / "engine", "spans_v2", "spans")[0]), "cut")
+    damage(largest_file(active_parts(data / "engine", "spans_v2")[0]), "cut")
     with running_server("up", data, *QUIET) as server:
         yield server
 

@@ -11,7 +11,6 @@ from playwright.sync_api import expect
 from tests.alerting.delivery.recipients import http_recipient
 from tests.support.command import running_server
 from tests.support.logs import logs_request, record
-from tests.support.native import require_native
 from tests.support.polling import eventually
 from tests.support.spans import CLIENT, request, span
 from tests.web_page.page_checks import violations
@@ -140,7 +139,6 @@ def test_models_are_on_the_map(server):
 
 
 def test_call_of_openinference_without_a_status_shows_its_model_and_why_it_failed(server, session):
-    require_native()
     attributes = {"llm.model_name": "large", "llm.provider": "azure", "error.type": "timeout"}
     attributes |= {"llm.input_messages.0.message.role": "user", "llm.input_messages.0.message.content": "Hi"}
     server.export(request({"inference": [span("ChatCompletion", attributes=attributes)]}))

@@ -16,7 +16,6 @@ from playwright.sync_api import Browser, Locator, Page, Route, expect
 from tests.support.command import RunningServer
 from tests.support.logs import ERROR, INFO, WARN, logs_request, record
 from tests.support.long_search import ORDER_ID, RETRIES, store_bursts
-from tests.support.native import require_native
 from tests.support.polling import eventually
 from tests.support.spans import MILLISECOND, SECOND, SERVER, key_values, request, span
 from tests.web_page.browsing import BrowserSession, wait_until_loaded
@@ -124,7 +123,6 @@ def test_log_text_stays_text_in_the_list_its_context_and_csv(session: BrowserSes
 
 
 def test_line_of_json_is_shown_and_copied_as_it_was_sent(session, server):
-    require_native()
     line = '{"level": "warn", "msg": "charge failed", "price": 19.90, "note": "<b>caf\\u00e9</b>"}'
     server.export(logs_request({"pay": [record(line, at=time.time_ns() - 60 * SECOND)]}), "sent-line")
     eventually(lambda: server.get_json("/api/v1/logs/counts", "sent-line")["total"] == 1)

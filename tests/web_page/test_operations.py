@@ -5,7 +5,6 @@ import time
 import pytest
 from playwright.sync_api import expect
 
-from tests.support.native import require_native
 from tests.support.polling import eventually
 from tests.support.spans import CLIENT, INTERNAL, SECOND, SERVER, request, span
 from tests.web_page.page_checks import choose, list_cut_texts, select
@@ -14,7 +13,6 @@ pytestmark = pytest.mark.slow
 
 
 def test_routes_come_first_and_link_to_their_own_traces(server, session):
-    require_native()
     for route in ("/cart", "/cart", "/search"):
         root = span("GET", kind=SERVER, attributes={"http.request.method": "GET", "http.route": route})
         call = span("DELETE", kind=CLIENT, parent=root)
@@ -32,7 +30,6 @@ def test_routes_come_first_and_link_to_their_own_traces(server, session):
 
 
 def test_job_that_fails_as_a_step_of_a_request_is_listed_twice(server, session):
-    require_native()
     root = span("GET /", kind=SERVER)
     jobs = [span("sync", kind=INTERNAL) for _ in range(3)]
     server.export(request({"web": [root, span("sync", kind=INTERNAL, parent=root, error=True), *jobs]}), "mixed")
@@ -46,7 +43,6 @@ def test_job_that_fails_as_a_step_of_a_request_is_listed_twice(server, session):
 
 def store_routes(server, tenant):
     """Store two routes whose spans are both called GET, and a call with a long name and target."""
-    require_native()
     for route in ("/cart", "/search"):
         start = time.time_ns() - 120 * SECOND
         root = span("GET", kind=SERVER, start=start, attributes={"http.request.method": "GET", "http.route": route})

@@ -15,10 +15,6 @@ api-types: $(TOOLS) ## Generate the API types of the web UI from the OpenAPI doc
 api-reference: $(TOOLS) ## Generate the API reference of the manual, with the responses of a real server
 	$(BIN)/python -m tests.manual.api_reference
 
-.PHONY: schema-file
-schema-file: $(TOOLS) ## Generate docs/internals/schema.sql from the migrations
-	$(BIN)/python -m tests.storage.schema_file
-
 .PHONY: node-modules
 node-modules: $(TOOLS) ## Install the npm packages of the web UI and the manual
 	$(NPM) ci

@@ -23,6 +23,6 @@ INSERT INTO resource_requests_1m
 SELECT * REPLACE (minute - toIntervalHour({hours:UInt32}) AS minute, latest - toIntervalHour({hours:UInt32}) AS latest)
 FROM (SELECT * FROM resource_requests_1m WHERE tenant = {tenant:String} AND minute >= {start:UInt32} AND minute < {start:UInt32} + 3600);
 
-INSERT INTO edge_minutes (tenant, minute, version)
-SELECT tenant, minute - toIntervalHour({hours:UInt32}), version
-FROM (SELECT * FROM edge_versions_1m WHERE tenant = {tenant:String} AND minute >= {start:UInt32} AND minute < {start:UInt32} + 3600)
+INSERT INTO service_edges_1m
+SELECT * REPLACE (minute - toIntervalHour({hours:UInt32}) AS minute, 0 AS announced)
+FROM (SELECT * FROM service_edges_1m WHERE tenant = {tenant:String} AND stamp > 0 AND minute >= {start:UInt32} AND minute < {start:UInt32} + 3600)

@@ -8,7 +8,6 @@ from tests.alerting.evaluation.scenario import at
 from tests.alerting.evaluation.test_confirmation import System
 from tests.query.service import fresh_tenant, running_service
 from tests.query.service_map.test_service_map_too_busy import roll_up_until
-from tests.support.native import require_native
 from tests.support.spans import request
 
 pytestmark = pytest.mark.slow
@@ -16,7 +15,6 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture
 def service(open_shared_store, tmp_path):
-    require_native()
     with open_shared_store() as store, running_service(store, tmp_path) as service:
         yield service
 

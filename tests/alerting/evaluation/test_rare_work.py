@@ -10,7 +10,6 @@ from spanhouse_query.errors.states import KIND, StoredState, store_state
 
 from tests.alerting.evaluation.scenario import Scenario, at, episode, group
 from tests.query.service import Service
-from tests.support.native import require_native
 from tests.support.spans import CONSUMER, INTERNAL, MILLISECOND, SECOND, SERVER, key_values, request, span
 
 pytestmark = [pytest.mark.anyio, pytest.mark.slow]
@@ -121,7 +120,6 @@ async def test_imported_history_counts_but_late_spans_are_no_missed_runs(company
 
 
 async def test_only_jobs_that_stop_are_missing(company):
-    require_native()
     before, irregular = range(-180, 1, 5), [-170, -161, -130, -127, -90, -84, -51, -49, -20, 0]
     long_run = span("import", start=at(5) * MILLISECOND)
     spans = {

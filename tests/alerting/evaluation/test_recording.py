@@ -16,7 +16,7 @@ START = NOON
 pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 
-async def test_recorded_series_keep_their_names_and_labels_on_both_insert_paths(store, tenant, spans_table):
+async def test_recorded_series_keep_their_names_and_labels(store, tenant):
     names = ["job:errors:rate5m", "_odd__name_", "odd_name", "orders_total"]
     labels = {"job": "shop/api", "instance": "a:1", "_shard": "1", "http.route": "/", "le": "0.5"}
     samples = [({"__name__": name, **labels}, START + 1000, value) for value, name in enumerate(names)]

@@ -9,7 +9,6 @@ from spanhouse_alerting.rules import builtin_groups
 
 from tests.alerting.evaluation.scenario import Scenario, at, group
 from tests.query.service import Service
-from tests.support.native import require_native
 from tests.support.request_kinds import proxy_span
 from tests.support.spans import CLIENT, MILLISECOND, SERVER, key_values, request, span
 
@@ -23,13 +22,13 @@ class Shop(Scenario):
         super().__init__(store, tenant, **options)
         self.service = Service(store, None, folder)
 
-    def send(self, minutes, environment="", *, service="pay", create=None, old=False, fails=True, **resource):
-        """Store 30 requests in each minute. old: without a class and environment, as 0.4.0 does."""
+    def send(self, minutes, environment="", *, service="pay", create=None, fails=True, **resource):
+        """Store 30 requests in each minute."""
         create = create or (lambda start: span("GET /", kind=SERVER, start=start, error=fails))
         starts = [(at(minute) + index * 2000) * MILLISECOND for minute in minutes for index in range(30)]
         export = request({service: list(map(create, starts))}, environment=environment)
         export.resource_spans[0].resource.attributes.extend(key_values(resource))
-        self.service.feed([export], tenant=self.queries.tenant, received_at=starts[-1], use_views=old)
+        self.service.feed([export], tenant=self.queries.tenant, received_at=starts[-1])
 
     def use_builtin(self, *names):
         self.groups = {"builtin;shop": group(*(RULES[name].model_dump(by_alias=True, mode="json") for name in names))}
@@ -54,7 +53,6 @@ class Shop(Scenario):
 
 @pytest.fixture
 def shop(store, tenant, tmp_path):
-    require_native()
     return Shop(store, tenant, tmp_path)
 
 
@@ -118,9 +116,9 @@ async def test_alert_keeps_its_team_until_it_resolves_and_reads_it_only_once(sho
 async def test_inherited_alert_continues_and_another_environment_gets_its_own(shop, others, catches_up):
     shop.use_builtin("ServiceFailing")
     shop.inherit("ServiceFailing", service="pay")
-    shop.send([0, 0], "production", old=True, team="money")
+    shop.send([0, 0], "production", team="money")
     for environment in others:
-        shop.send([0], environment, old=True, fails=False)
+        shop.send([0], environment, fails=False)
     assert await shop.active(1) == [{"service": "pay"}]
     shop.send(range(1, 9), "production", team="money")
     shop.send([4, 5], "staging")
@@ -147,8 +145,8 @@ async def test_inherited_alert_without_an_environment_takes_none_that_fails_late
 
 async def test_failure_that_begins_in_old_rows_raises_one_alert(shop):
     shop.use_builtin("ServiceFailing")
-    shop.send([0, 0, 1, 1], "production", old=True)
-    shop.send([0], "staging", old=True, fails=False)
+    shop.send([0, 0, 1, 1], "production")
+    shop.send([0], "staging", fails=False)
     shop.send([1, 2, 3], "production")
 
     assert await shop.active(1, 2, 3, 4) == [{"service": "pay"}]
@@ -161,7 +159,7 @@ async def test_pending_alert_keeps_its_start_and_suppresses_that_of_its_service(
 
     shop.use_builtin("OperationSlow", "ServiceSuddenlySlow")
     shop.inherit("OperationSlow", "pending", service="pay", span_name="GET /")
-    shop.send(range(-10, 0), "production", create=create(10), old=True)
+    shop.send(range(-10, 0), "production", create=create(10))
     shop.send(range(4), "production", create=create(100))
 
     assert await shop.active(1, 2, 3, 4) == [{"service": "pay", "span_name": "GET /"}]
@@ -172,7 +170,7 @@ async def test_pending_alert_keeps_its_start_and_suppresses_that_of_its_service(
 async def test_inherited_alert_that_depends_on_itself_continues(shop):
     shop.use_builtin("TrafficCollapsed")
     shop.inherit("TrafficCollapsed", service="pay")
-    shop.send(range(-12, -8), "production", old=True)
+    shop.send(range(-12, -8), "production")
     assert await shop.active(1, 2) == [{"service": "pay"}]
     assert not shop.versions[-1].missing_since
 
@@ -183,7 +181,7 @@ async def test_inherited_alert_of_a_sidecar_stands_for_its_workload(shop):
 
     shop.use_builtin("ServiceFailing")
     shop.inherit("ServiceFailing", service="cart.shop")
-    shop.send([0], "production", service="cart.shop", create=create, old=True)
+    shop.send([0], "production", service="cart.shop", create=create)
     await shop.active(1)
     shop.send(range(1, 9), "production", service="cart.shop", create=create)
     assert await shop.active(3, 9) == [{"service": "cart.shop"}]
@@ -195,7 +193,7 @@ async def test_inherited_alert_of_calls_continues(shop):
 
     shop.use_builtin("DependencyFailing")
     shop.inherit("DependencyFailing", client="pay", server="redis")
-    shop.send([0], "production", create=create, old=True)
-    shop.send([0], "staging", old=True)
+    shop.send([0], "production", create=create)
+    shop.send([0], "staging")
     shop.send(range(1, 8), "production", create=create)
     assert await shop.active(1, 2, 8) == [{"client": "pay", "server": "redis"}]

@@ -17,7 +17,6 @@ from spanhouse_storage import QueryTimeout, StoreUnavailable
 from tests.alerting.evaluation.scenario import MINUTE, at, group, series
 from tests.support import spans
 from tests.support.metrics import counter, gauge, histogram, metrics_request, number
-from tests.support.native import require_native
 
 pytestmark = pytest.mark.anyio
 
@@ -165,7 +164,6 @@ async def test_shared_reads_of_spans_equal_single_queries(scenario, tmp_path, mo
 
 @pytest.mark.slow
 async def test_only_rules_that_name_a_repeated_span_count_it(scenario, tmp_path):
-    require_native()
     created = []
     for minute in range(8):
         job = spans.span("order-consumed", start=at(minute) * 1_000_000)

@@ -12,8 +12,6 @@ from spanhouse_alerting.rules.overrides import RuleOverride, apply_overrides
 
 from tests.alerting.evaluation.scenario import MINUTE, Scenario, at, episode, group, minute_of
 from tests.query.service import Service
-from tests.support import request_kinds
-from tests.support.native import require_native
 from tests.support.spans import MILLISECOND, SERVER, request, span
 
 pytestmark = [pytest.mark.anyio, pytest.mark.slow]
@@ -63,28 +61,6 @@ class Shop(Scenario):
 @pytest.fixture
 def shop(store, tenant, tmp_path):
     return Shop(store, tenant, tmp_path)
-
-
-async def test_alert_of_a_recounted_service_outlasts_the_upgrade(shop):
-    require_native()
-    shop.use("OperationFailing")
-
-    def traffic(minutes, **fields):
-        export, proxied = shop.traffic(minutes, **fields), shop.traffic(minutes, name="GET /proxied")
-        for item in proxied.resource_spans[0].scope_spans[0].spans[::3]:
-            item.attributes.add(key="error.type").value.string_value = "503"
-        return export, proxied
-
-    earlier = [*traffic(range(-60, -10)), *traffic(range(-10, 0), fails=0.3)]
-    shop.service.feed(earlier, tenant=shop.queries.tenant, received_at=at(0) * MILLISECOND, use_views=True)
-    await shop.evaluate(*range(-10, 1))
-    shop.restart()
-    for minute in range(30):
-        shop.send(*traffic([minute], fails=0.3 * (minute < 15)), arrival=minute + 1)
-        await shop.evaluate(minute + 1)
-
-    ((fired, resolved),) = shop.fired().pop(("OperationFailing", "GET /"))
-    assert (fired < 0, 15 < resolved < 25, len(shop.fired())) == (True, True, 1)
 
 
 async def test_change_of_one_route_alerts_within_ten_minutes_and_names_it(shop):
@@ -354,23 +330,3 @@ async def test_replay_agrees_with_the_rounds(shop):
 
     assert [[episode(alert)[1:] for alert in result.alerts]] == list(shop.fired().values())
     assert 90 < minute_of(result.alerts[0].resolved_at) < 100
-
-
-async def test_requests_that_an_upgrade_stops_counting_are_no_collapse_of_traffic(shop):
-    require_native()
-    shop.use("TrafficCollapsed")
-
-    def work(minutes):
-        kinds = [request_kinds.empty_poll] * 9 + [request_kinds.message]
-        starts = (at(minute + second / 6) * MILLISECOND for minute in minutes for second in range(6))
-        spans = [item for start in starts for kind in kinds for item in kind(start, False).spans]
-        return request({"worker": spans}, environment="production")
-
-    shop.service.feed(
-        [work(range(-20, 0))], tenant=shop.queries.tenant, received_at=at(0) * MILLISECOND, use_views=True
-    )
-    for minute in range(6):
-        await shop.evaluate(minute + 0.2)
-        shop.send(work([minute]), arrival=minute + 1)
-
-    assert shop.fired() == {}

@@ -10,7 +10,6 @@ from tests.query.service import Service
 from tests.support import request_kinds
 from tests.support.effort import examples
 from tests.support.metrics import counter, metrics_request, number
-from tests.support.native import require_native
 from tests.support.spans import MILLISECOND, SERVER, request, span
 
 pytestmark = pytest.mark.slow
@@ -23,7 +22,6 @@ _FAILED = '{status_code="STATUS_CODE_ERROR"}'
 
 @pytest.fixture
 def feed(api, tmp_path):
-    require_native()
     service = Service(api.alerting.queries(api.tenant).store, None, tmp_path)
     return lambda exports: service.feed(exports, tenant=api.tenant, received_at=api.now * MILLISECOND)
 

@@ -10,7 +10,6 @@ from tests.alerting.http_api.api import MINUTE
 from tests.alerting.http_api.test_rules import RULES, put
 from tests.support.logs import logs_request, record, store_logs
 from tests.support.metrics import counter, gauge, metrics_request, number
-from tests.support.native import require_native
 from tests.support.spans import MILLISECOND, span
 
 pytestmark = pytest.mark.slow
@@ -29,7 +28,6 @@ def read_warnings(api):
 
 
 def test_rule_that_misses_records_has_a_warning_until_a_search_shows_otherwise(api, monkeypatch):
-    require_native()
     at = time.time_ns() - 20 * MINUTE * MILLISECOND
     records = [record("declined", at=at, span=span(), severity=17, attributes={"level": "ERROR"}) for _ in range(3)]
     store_logs(

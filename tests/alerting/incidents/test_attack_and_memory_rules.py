@@ -12,7 +12,6 @@ from spanhouse_server.internal_telemetry.otlp_metrics import metrics_request
 
 from tests.alerting.evaluation.scenario import Scenario, at
 from tests.collector.own_metrics import GaugeReader
-from tests.support.native import require_native
 from tests.support.sdk_metrics import SdkMetrics
 from tests.support.spans import MILLISECOND, SERVER, span
 from tests.support.statements import record_statements
@@ -119,7 +118,6 @@ def test_only_a_surge_from_few_unusual_clients_is_a_flood(system):
 
 
 def test_steps_of_requests_do_not_hide_a_flood(system):
-    require_native()
     steps = [
         span("queue.put", kind=SERVER, parent=b"requests", start=at(minute) * MILLISECOND) for minute in [6, 7] * 700
     ]
@@ -174,7 +172,7 @@ def test_steady_traffic_costs_one_read_of_the_rollups_a_minute(system, monkeypat
 
     # Only the embedded engine knows that no spans have arrived since.
     assert len(statements) == (1 if store.is_embedded else 2)
-    assert not any("all_spans" in sql for sql in statements)
+    assert not any("spans_v2" in sql for sql in statements)
 
 
 def test_tenant_without_requests_is_seldom_read(system, monkeypatch):

@@ -33,7 +33,6 @@ OWN_RULES = {
     "RollupLags": ("spanhouse_edge_rollup_lag_seconds{", "301x120", "299x120"),
     "MetricRollupLags": ("spanhouse_metric_rollup_lag_seconds{", "3601x120", "3599x120"),
     "TooManyParts": ("spanhouse_table_max_parts_per_partition{", "701x120", "699x120"),
-    "RepairBlocked": ('spanhouse_span_repair_blocked{remedy="free some disk space",', "1x120", "_x50 1x10"),
     "QueriesFail": ('spanhouse_query_requests_failed_total{problem="store-error",', GROWING, "0x57 1x20"),
     "QueriesHitLimits": ('spanhouse_query_requests_failed_total{problem="query-timeout",', "0+4x120", "0+2x120"),
     "AlertingFileInvalid": ("spanhouse_alerting_configuration_valid{", ZERO, "1x56 0x5"),

@@ -26,7 +26,6 @@ from tests.alerting.incidents.system import HOUR, MINUTE, NOW, SECOND, System
 from tests.query.service import fresh_tenant
 from tests.support.logs import logs_request, record, store_logs
 from tests.support.metrics import counter, gauge, histogram, metrics_request, number
-from tests.support.native import require_native
 from tests.support.spans import CONSUMER, INTERNAL, MILLISECOND, PRODUCER, SERVER, key_values, span
 
 AT = NOW - 30 * SECOND
@@ -161,8 +160,6 @@ def test_only_a_steady_service_is_silent_and_only_while_others_run(system):
 @pytest.mark.slow
 @pytest.mark.parametrize("key", ["messaging.destination.name", "bullmq.queue.name"])
 def test_queue_grows_if_less_than_its_usual_share_is_received(system, key):
-    if key != "messaging.destination.name":
-        require_native()
     # Sent and received messages of a minute, earlier and now.
     queues = {
         "stopped": (30, 30, 30, 0),

@@ -1,12 +1,9 @@
 import pytest
-
-from tests.support.native import remove_native, require_native
+from spanhouse_storage import native
 
 
 @pytest.fixture(params=["native", "python"])
 def implementation(request, monkeypatch):
     """Run a test with and without spanhouse-native."""
     if request.param == "python":
-        remove_native(monkeypatch)
-    else:
-        require_native()
+        monkeypatch.setattr(native, "is_available", lambda: False)

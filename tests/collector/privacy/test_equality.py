@@ -28,7 +28,6 @@ from tests.collector.privacy.otlp_values import (
 )
 from tests.support.geo import write_mmdb
 from tests.support.logs import logs_request, logs_segment, record
-from tests.support.native import remove_native, require_native
 from tests.support.spans import request, span
 
 VECTORS = yaml.safe_load(Path(__file__).with_name("vectors.yaml").read_text())
@@ -66,7 +65,6 @@ def test_server_equals_spanhouse_run_for_random_rules_and_values(implementation)
 @pytest.mark.slow
 @pytest.mark.parametrize("signal", [TRACES, LOGS, METRICS], ids=lambda signal: signal.name)
 def test_native_module_equals_python_for_random_requests(signal, monkeypatch, tmp_path):
-    require_native()
 
     path = tmp_path / "privacy.yaml"
     geo_file = GeoFile(write_mmdb(tmp_path / "geo.mmdb"))
@@ -86,14 +84,13 @@ def test_native_module_equals_python_for_random_requests(signal, monkeypatch, tm
     with monkeypatch.context() as patch:
         patch.delattr(MessageCensor, "request")  # so that Python cannot take over a whole request
         native_results = list(rewrite_all())
-    remove_native(monkeypatch)
+    monkeypatch.setattr(native, "is_available", lambda: False)
     for seed, (native_result, python_result) in enumerate(zip(native_results, rewrite_all(), strict=True)):
         assert native_result == python_result, seed
 
 
 @pytest.mark.slow
 def test_native_module_equals_python_for_random_json_lines(monkeypatch, tmp_path):
-    require_native()
     path, cases = tmp_path / "privacy.yaml", []
     geo_file = GeoFile(write_mmdb(tmp_path / "geo.mmdb"))
     for seed in range(random_requests.SEEDS):
@@ -106,13 +103,12 @@ def test_native_module_equals_python_for_random_json_lines(monkeypatch, tmp_path
     with monkeypatch.context() as patch:
         patch.delattr(MessageCensor, "request")
         native_results = [rewriter.rewrite(LOGS, body) for rewriter, body in cases]
-    remove_native(monkeypatch)
+    monkeypatch.setattr(native, "is_available", lambda: False)
     for seed, (rewriter, body) in enumerate(cases):
         assert native_results[seed] == rewriter.rewrite(LOGS, body), seed
 
 
 def test_native_module_changes_members_of_a_json_line_without_python(monkeypatch):
-    require_native()
     monkeypatch.delattr(MessageCensor, "request")
     monkeypatch.delattr(MessageCensor, "body")
     rules = "[{drop: user.email}, {mask: pins}, {hash: id}, {scrub: '*'}]"
@@ -125,7 +121,6 @@ def test_native_module_changes_members_of_a_json_line_without_python(monkeypatch
 @pytest.mark.slow
 @pytest.mark.parametrize("action", ["scrub", "url", "ip_prefix", "bucket", "hash"])
 def test_native_actions_equal_those_of_spanhouse_run(action):
-    require_native()
     generator, rules = random.Random(action), f"{action}: '*'"
     values = [random_requests.create_value(generator, 0) for _ in range(20 * random_requests.SEEDS)]
     values += [round(generator.lognormvariate(0, 12), generator.choice([None, 9])) % 2**63 for _ in range(500)]
@@ -134,14 +129,12 @@ def test_native_actions_equal_those_of_spanhouse_run(action):
 
 
 def test_native_module_returns_an_unchanged_request_as_it_is():
-    require_native()
     body = request({"shop": [span(attributes={"url.path": "/orders"})]}).SerializeToString()
     assert create_rewriter("[{drop: user.id}, {url: url.*}, {scrub: '*'}]").rewrite(TRACES, body).body is body
 
 
 @pytest.mark.slow
 def test_ingest_finds_no_member_in_a_line_that_a_rule_has_dropped():
-    require_native()
     generator = random.Random(1)
     records = [record("") for _ in range(30 * random_requests.SEEDS)]
     for item in records:

@@ -21,18 +21,17 @@ def create_body(service, *names):
     return request({service: spans}).SerializeToString()
 
 
-@pytest.mark.slow_after(1)
-async def test_dropped_spans_are_acknowledged_and_repeated_requests_recognized(start, policy, spans_table):
+async def test_dropped_spans_are_acknowledged_and_repeated_requests_recognized(start, policy):
     async with start(privacy=policy) as running:
-        body = create_body(spans_table, "health", "order")
-        responses = [await running.post(body), await running.post(create_body(spans_table, "health"))]
+        body = create_body("dropping", "health", "order")
+        responses = [await running.post(body), await running.post(create_body("dropping", "health"))]
         assert [(response.status_code, response.content) for response in responses] == [(200, b"")] * 2
         assert await running.export(body) == b""
         await running.wait_for_spans(1)
         await running.wait_for_empty_log()
         assert running.status["requests"] == {"accepted": 1, "duplicate": 1}
         assert (running.status["spans"]["accepted"], running.status["quarantined"]) == ({"default": 1}, 0)
-        stored = str(running.store.rows(f"SELECT * FROM all_spans WHERE service = '{spans_table}'"))
+        stored = str(running.store.rows("SELECT * FROM spans_v2 WHERE service = 'dropping'"))
         assert ("***" in stored, "marker" in stored) == (True, False)
 
 

@@ -1,11 +1,8 @@
-"""Compute how many spans a sampled one represents, with the pattern of the backend's schema."""
+"""Compute how many spans a sampled one represents."""
 
 import re
-from pathlib import Path
 
-_SCHEMA = Path(__file__).parents[3] / "core/spanhouse_storage/schema/0001_traces.sql"
-(_PATTERN,) = re.findall(r"extract\(trace_state, '(.*?)'\)", _SCHEMA.read_text("utf-8"))
-_THRESHOLD = re.compile(_PATTERN.replace("\\\\", "\\"))
+_THRESHOLD = re.compile(r"(?:^|,)[ \t]*ot=(?:[^,]*;)?th:([0-9a-f]{1,14})(?:;|[ \t]*(?:,|$))")
 
 
 def adjusted_count(trace_state):

@@ -11,7 +11,6 @@ from spanhouse_storage import StoreUnavailable
 from tests.monitors.weekly_report.reporting import MONDAY, create_reports, store_eventful_week
 from tests.query.service import fresh_tenant
 from tests.support.history import DAYS, GeneratedHistory
-from tests.support.native import require_native
 
 pytestmark = [pytest.mark.anyio, pytest.mark.slow]
 
@@ -92,17 +91,6 @@ async def test_failing_section_is_unknown_and_a_limit_keeps_the_total(shared_sto
     report = await read(shared_store, tenant, entries=1)
     assert [title for title, section in report.items() if not section.known] == ["Regressions"]
     assert (len(report["Uptime"].entries), report["Uptime"].total) == (1, 3)
-
-
-async def test_errors_that_an_upgrade_makes_visible_are_no_regression(shared_store, tmp_path):
-    require_native()
-    GeneratedHistory(MONDAY).store_upgrade(shared_store, tenant := fresh_tenant(), tmp_path, day=10)
-
-    report = await read(shared_store, tenant)
-
-    assert [entry.title for entry in report["Regressions"].entries] == ["shop"]
-    assert report["Regressions"].summary.endswith("Not compared, because an upgrade counts them anew: proxy.")
-    assert [entry.title for entry in report["Insights"].entries] == ["The error rate of shop has risen"]
 
 
 async def test_new_and_vanished_services_are_named(shared_store):

@@ -47,7 +47,7 @@ class Call(NamedTuple):
 def shop(service):
     """Return a tenant, and its calls in RANGE and in the ten minutes before."""
     generator, tenant, calls = random.Random(1), fresh_tenant(), []
-    for use_views in (False, True):
+    for _ in range(2):
         spans = {"web": [], "orders": []}
         for _ in range(200):
             call = Call(
@@ -74,7 +74,7 @@ def shop(service):
             spans["web"].append(root)
             spans["orders"].append(statement)
             calls.append(call)
-        service.feed([request(spans, version="1.0")], tenant=tenant, use_views=use_views)
+        service.feed([request(spans, version="1.0")], tenant=tenant)
     return tenant, calls
 
 

@@ -6,7 +6,6 @@ from spanhouse_query.databases import sample
 from tests.query.edge_rollup import roll_up
 from tests.query.service import fresh_tenant
 from tests.support.clock import NOW
-from tests.support.native import require_native
 from tests.support.spans import CLIENT, MILLISECOND, SECOND, group_by_service, request, span
 
 pytestmark = pytest.mark.slow
@@ -90,13 +89,9 @@ def other_calls():
 
 @pytest.fixture(scope="module")
 def tenant(service):
-    return store(service, use_views=False)
-
-
-def store(service, *, use_views):
     tenant = fresh_tenant()
     spans = group_by_service([*shop_calls(), *(("other", item) for item in other_calls())])
-    service.feed([request(spans)], tenant=tenant, use_views=use_views)
+    service.feed([request(spans)], tenant=tenant)
     roll_up(service)
     return tenant
 
@@ -151,13 +146,6 @@ def test_statements_add_up_to_the_calls_of_the_database(service, tenant):
     assert select["callers"] == [{"service": "cart", "calls": 120}, {"service": "billing", "calls": 4}]
     assert [count_traces(service, tenant, statement["q"]) for statement in statements] == [3, 1, 121, 1]
     assert (count_traces(service, tenant, answer["q"]), answer["sample_share"]) == (126, None)
-
-
-def test_rows_of_the_views_give_the_same_statements(service, tenant):
-    def count_calls(tenant):
-        return [(row["statement"], row["calls"]) for row in get_statements(service, tenant)["statements"]]
-
-    assert count_calls(store(service, use_views=True)) == count_calls(tenant)
 
 
 def test_limit_keeps_the_first_statements_of_each_ranking(service, tenant):
@@ -226,7 +214,6 @@ def test_statements_are_compared_with_the_previous_period(service):
 
 
 def test_waits_for_a_connection_are_no_calls_unless_the_database_refuses(service):
-    require_native()
 
     def wait(name, message=None):
         item = call({"db.system.name": "postgresql"}, name=name, start=START, milliseconds=900)

@@ -5,7 +5,6 @@ from spanhouse_collector.transports.conventions import database_attributes
 
 from tests.query.databases.test_databases import RANGE, START, count_traces
 from tests.query.service import fresh_tenant
-from tests.support.native import require_native
 from tests.support.spans import CLIENT, INTERNAL, SERVER, request, span
 
 pytestmark = pytest.mark.slow
@@ -41,7 +40,6 @@ def read_statements(service, tenant):
 
 @pytest.mark.parametrize("case", TAGS)
 def test_tags_give_the_same_statements_as_their_translation(service, case):
-    require_native()
     statement, template = TAGS[case]
     answers = []
     for kind, is_translated in ((CLIENT, True), (CLIENT, False), (INTERNAL, False)):
@@ -60,7 +58,6 @@ def test_tags_give_the_same_statements_as_their_translation(service, case):
 @pytest.mark.parametrize("is_split", [False, True])
 @pytest.mark.parametrize("has_step", [False, True])
 def test_internal_span_above_a_client_span_agrees_with_the_map(service, tenant, is_split, has_step):
-    require_native()
     attributes = {"db.system.name": "postgresql", "db.query.text": "SELECT 1"}
     root = span("GET /", kind=SERVER, start=START)
     outer = span("load", parent=root, start=START, attributes=attributes)

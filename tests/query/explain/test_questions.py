@@ -87,13 +87,6 @@ def test_spans_that_were_sent_twice_count_once(service, tenant, explain):
     assert explain(Shop())["verdict"] == "no_change"
 
 
-@pytest.mark.slow
-def test_peers_are_named_if_views_stored_the_spans(service, tenant, explain):
-    service.feed([Shop().export(BASELINE), Shop(statement=200).export(WINDOW)], tenant=tenant, use_views=True)
-
-    assert explain()["causes"][0]["service"] == "postgresql"
-
-
 def feed_gateway(service, tenant, add_spans, server_start=0):
     """Store calls of a gateway to cart, which takes 10 ms in the baseline and 110 ms in the window."""
     spans = []

@@ -2,7 +2,6 @@
 
 import pytest
 
-from tests.support.native import require_native
 from tests.support.spans import CLIENT, INTERNAL, SERVER, key_values
 
 pytestmark = pytest.mark.slow
@@ -103,7 +102,6 @@ def test_slower_requests_without_a_cause_are_a_change(compare):
 
 
 def test_failures_without_a_status_have_a_cause(compare):
-    require_native()
 
     def write(trace):
         status = {"http.response.status_code": 503 if trace.is_window and trace.number % 2 else 200}
@@ -117,7 +115,6 @@ def test_failures_without_a_status_have_a_cause(compare):
 
 
 def test_internal_spans_are_requests_and_calls(compare):
-    require_native()
 
     def write(trace):
         query = trace.time(10, 200)

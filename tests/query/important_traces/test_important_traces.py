@@ -59,13 +59,12 @@ def pin(service, tenant, root, method="PUT"):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("use_views", [False, pytest.param(True, marks=pytest.mark.not_on_cluster)])
-def test_every_way_to_open_a_trace_has_the_same_answer_after_it_expired(service, tenant, keep, use_views, monkeypatch):
+def test_every_way_to_open_a_trace_has_the_same_answer_after_it_expired(service, tenant, keep, monkeypatch):
     root = span("GET", kind=SERVER, start=START, duration=SECOND, error=True, attributes={"order": 7})
     call = span("call", parent=root, kind=CLIENT, start=START + 1)
     skewed = span("GET", parent=call, kind=SERVER, start=START + 40 * SECOND)
     ordinary = span("GET", kind=SERVER, start=START)
-    service.feed([request({"web": [root, call, ordinary], "cart": [skewed]})], tenant=tenant, use_views=use_views)
+    service.feed([request({"web": [root, call, ordinary], "cart": [skewed]})], tenant=tenant)
     line = '{"msg": "a"}'
     logs = [record(text, at=START, span=owner) for text, owner in ((line, call), (line, call), ("b", ordinary))]
     store_logs(service.store, logs_request({"web": logs}), tenant=tenant)

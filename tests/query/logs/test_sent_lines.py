@@ -13,7 +13,6 @@ from tests.storage.log_examples import JAVA_STACK, LIMIT, RUNTIME_PREFIX, SPAN_I
 from tests.support.clock import NOW
 from tests.support.effort import IS_FUZZING, examples
 from tests.support.logs import logs_request, record, store_logs
-from tests.support.native import require_native
 from tests.support.spans import SECOND
 
 START = NOW - 600 * SECOND
@@ -34,11 +33,6 @@ TEXTS = [
     *("\\", '"', "\\n", "\\1", "</a>&", "é订😀\u2028", "\0\1\2\3\4\5\6\b\f\x7f", "{}", "null"),
 ]
 WORDS = ["0", "-0", "-0.0", "30", "30.0", "19.90", "1E+2", "1e21", "1e-400", "9" * 25, "true", "false", "null"]
-
-
-@pytest.fixture(autouse=True)
-def _native():
-    require_native()
 
 
 def random_string(generator, texts):
@@ -98,9 +92,9 @@ def search(service, tenant, q=""):
     return service.get("/api/v1/logs", {"q": q, "sort": "oldest", "limit": 5000}, tenant=tenant)["logs"]
 
 
-def store_lines(service, tenant, *lines, attributes=None, use_views=False):
+def store_lines(service, tenant, *lines, attributes=None):
     records = [record(line, at=START, attributes=attributes) for line in lines]
-    store_logs(service.store, logs_request({"web": records}), tenant=tenant, use_views=use_views)
+    store_logs(service.store, logs_request({"web": records}), tenant=tenant)
 
 
 @pytest.mark.slow
@@ -164,8 +158,7 @@ def test_privacy_rules_reach_the_line_and_renamed_members(service, tenant):
 
 
 @pytest.mark.slow
-def test_maps_truncated_records_and_those_of_views_have_no_line(service, tenant):
+def test_maps_and_truncated_records_have_no_line(service, tenant):
     store_lines(service, tenant, {"msg": "paid"}, json.dumps({"msg": "paid", "long": "x" * (LIMIT + 1)}))
-    store_lines(service, tenant, '{"msg":"paid"}', use_views=True)
 
-    assert [(log["body"], log["line"]) for log in search(service, tenant)] == [("paid", None)] * 3
+    assert [(log["body"], log["line"]) for log in search(service, tenant)] == [("paid", None)] * 2

@@ -7,7 +7,6 @@ from spanhouse_storage.engine import LOGS
 
 from tests.support.clock import NOW
 from tests.support.logs import ERROR, logs_request, logs_segment, record, store_logs
-from tests.support.native import require_native
 from tests.support.spans import SECOND, span
 
 # A record must be on the shard of its announcement, which is the first. Otherwise its second would choose the shard.
@@ -65,7 +64,6 @@ def test_each_record_appears_once(service, tenant):
 
 @pytest.mark.slow
 def test_segment_that_reaches_its_shards_one_by_one_appears_once(service, tenant, tmp_path):
-    require_native()
     tail, store, segment, bodies = Tail(service, tenant), service.store, tmp_path / tenant, []
     records = [record(f"{number:02}", span=span()) for number in range(40)]
     segment.write_bytes(logs_segment([logs_request({"web": records})], tenant=tenant))

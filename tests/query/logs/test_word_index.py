@@ -2,14 +2,15 @@
 
 import json
 import random
+import secrets
 
 import pytest
 from spanhouse_query.filters import word_index
+from spanhouse_storage import LOGS, native
 
 from tests.query.service import fresh_tenant
 from tests.support.clock import NOW
-from tests.support.logs import logs_request, record, store_logs
-from tests.support.native import require_native
+from tests.support.logs import logs_request, logs_segment, record, store_logs
 from tests.support.spans import SECOND
 
 MINUTE = 60 * SECOND
@@ -64,15 +65,22 @@ def random_record(generator):
     )
 
 
+def store_without_index(store, request, **frame):
+    """Store records like those of the releases before the index of words."""
+    for table, block in native.convert(LOGS, logs_segment([request], **frame))[0]:
+        if table != "log_words":
+            store.insert_block(table, block, secrets.token_hex(8), LOGS)
+
+
 @pytest.fixture(scope="module")
 def mixed(service):
-    """Return a tenant with late records, some that the views have stored, and an hour that has lost its words."""
-    require_native()
+    """Return a tenant with late records, some without an index, and an hour that has lost its words."""
     generator, tenant = random.Random(0), fresh_tenant()
     for number, size in enumerate((100, 40, 40, 4)):
         records = {name: [random_record(generator) for _ in range(size)] for name in ("shop", "mailer")}
         request = logs_request(records, resource={"k8s.pod.name": "pod-1"})
-        store_logs(service.store, request, tenant=tenant, received_at=NOW + number, use_views=size == 4)
+        store = store_without_index if size == 4 else store_logs
+        store(service.store, request, tenant=tenant, received_at=NOW + number)
         if number == 0:
             first_hour = f"hour <= fromUnixTimestamp64Nano({START})"
             service.store.command(f"DELETE FROM log_words WHERE tenant = '{tenant}' AND {first_hour}")
@@ -163,13 +171,12 @@ def test_hint_for_a_number_leads_to_trace_ids_and_parts_of_words(service, tenant
 
 @pytest.mark.slow
 def test_only_minutes_with_the_word_or_without_an_index_are_read(service, tenant):
-    require_native()
     generator = random.Random(1)
     tokens = [record("".join(generator.choices("ghijklmn", k=12)), at=START + 3 * MINUTE) for _ in range(5000)]
     plain = [record("plain", at=START + minute * MINUTE) for minute in range(4)]
     rare = record("rare", at=START + MINUTE)
     store_logs(service.store, logs_request({"shop": [*plain, rare], "tokens": tokens}), tenant=tenant)
-    store_logs(service.store, logs_request({"mail": plain[2:3]}), tenant=tenant, use_views=True)
+    store_without_index(service.store, logs_request({"mail": plain[2:3]}), tenant=tenant)
     # Records that neither the index nor the counts know show which minutes and services are read.
     service.store.command(f"""
         INSERT INTO logs (tenant, ts, service, body)

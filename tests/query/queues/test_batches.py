@@ -143,20 +143,14 @@ SPANS = [
 ]
 
 
-@pytest.fixture(scope="module", params=[False, True], ids=["blocks", "views"])
-def use_views(request):
-    return request.param
-
-
 @pytest.fixture(scope="module")
 def stored(service):
-    """Return a tenant and its calls before the rollup, for blocks and for views."""
-    tenants = fresh_tenant(), fresh_tenant()
-    for use_views in (False, True):
-        service.feed([request(group_by_service(SPANS))], tenant=tenants[use_views], use_views=use_views)
-    live = [(tenant, count_calls(service, tenant)) for tenant in tenants]
+    """Return a tenant and its calls before the rollup."""
+    tenant = fresh_tenant()
+    service.feed([request(group_by_service(SPANS))], tenant=tenant)
+    live = count_calls(service, tenant)
     roll_up(service)
-    return live
+    return tenant, live
 
 
 def read_edges(service, tenant):
@@ -168,8 +162,8 @@ def count_calls(service, tenant):
     return {name: edge["calls"] for name, edge in read_edges(service, tenant).items()}
 
 
-def test_message_counts_once_in_live_minutes_and_rollups(service, stored, use_views):
-    tenant, live = stored[use_views]
+def test_message_counts_once_in_live_minutes_and_rollups(service, stored):
+    tenant, live = stored
 
     edges = read_edges(service, tenant)
     queues = service.get("/api/v1/queues", RANGE, tenant=tenant)["queues"]
@@ -180,8 +174,8 @@ def test_message_counts_once_in_live_minutes_and_rollups(service, stored, use_vi
 
 
 @pytest.mark.parametrize(("memory", "shards"), [(60_000, 1), (1 << 30, 4)], ids=["ranges of ids", "shards"])
-def test_message_counts_once_in_parts_of_a_minute(service, stored, use_views, memory, shards):
-    tenant, _ = stored[use_views]
+def test_message_counts_once_in_parts_of_a_minute(service, stored, memory, shards):
+    tenant, _ = stored
 
     async def read(sql, parameters):
         return await service.store.queries.raw(sql, {"tenant": tenant, **parameters}, output="Native")

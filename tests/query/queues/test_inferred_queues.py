@@ -7,7 +7,6 @@ import pytest
 from tests.query.edge_rollup import roll_up
 from tests.query.queues.messages import END, MINUTE, RANGE, START, backing_up
 from tests.query.service import fresh_tenant
-from tests.support.native import require_native
 from tests.support.spans import CLIENT, CONSUMER, PRODUCER, SECOND, request, span
 
 AT = START + 10 * MINUTE
@@ -50,7 +49,6 @@ CASES = {
 @pytest.fixture(scope="module")
 def stored(service):
     """Store all cases for one tenant, with the name of the case before that of each service."""
-    require_native()
     tenant, spans = fresh_tenant(), {"other": [span("send x", kind=CLIENT, start=AT, attributes=BULLMQ)]}
     for case, (producers, consumer, _) in CASES.items():
         parent = b""
@@ -87,7 +85,6 @@ def test_filter_of_each_queue_finds_its_traces(service, stored):
 @pytest.mark.slow
 @pytest.mark.parametrize(("attributes", "name"), [(BULLMQ, "receipts"), ({}, "(queue of web)")])
 def test_queue_has_wait_time_and_backlog_and_is_explained(service, tenant, attributes, name):
-    require_native()
     sent = [span("add", kind=PRODUCER, start=at, attributes=attributes) for at in range(START, END, 6 * SECOND)]
     starts = [item.end_time_unix_nano + backing_up(item.start_time_unix_nano) for item in sent]
     received = [

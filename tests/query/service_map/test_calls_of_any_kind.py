@@ -12,7 +12,6 @@ from spanhouse_calls.matching import BYTES_PER_SPAN
 from tests.query.edge_rollup import create_rollup, run_step
 from tests.query.metrics.from_spans.asking import MINUTE, START
 from tests.query.service_map.deployments import export, get
-from tests.support.native import require_native
 from tests.support.spans import CLIENT, INTERNAL, MILLISECOND, SECOND, SERVER, span
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("empty_tables")]
@@ -40,11 +39,6 @@ CASES = {
     "nested server": ([(None, SERVER, MODEL), (0, SERVER, {})], {"app": 1, "model:gpt-4o": 1}),
     "gateway": ([(None, INTERNAL, MODEL), (0, CLIENT, HOST), (1, SERVER, {}, "gateway")], {"gateway": 1}),
 }
-
-
-@pytest.fixture(autouse=True)
-def _native():
-    require_native()
 
 
 def build(rows, first_start):

@@ -8,7 +8,6 @@ from spanhouse_query.store_access.reader import NodeNames
 from tests.query.edge_rollup import roll_up
 from tests.query.queues.messages import END, RANGE
 from tests.query.service_map.test_peer_identity import POSTGRES, client, message
-from tests.support.native import require_native
 from tests.support.spans import CONSUMER, SECOND, request
 
 
@@ -37,7 +36,6 @@ def test_only_renamed_nodes_have_former_names(databases, brokers, expected):
 
 @pytest.fixture(scope="module")
 def get(service, shared_tenant):
-    require_native()
     sent = [message("kafka"), message("rabbitmq")]
     named = [{"peer.service": "main", "service.peer.namespace": namespace} for namespace in ("eu", "us")]
     calls = [client("query", POSTGRES | more) for more in ({}, {"db.name": "shop"}, *named)]

@@ -3,7 +3,6 @@
 import pytest
 
 from tests.support.clock import NOW
-from tests.support.native import require_native
 from tests.support.spans import CLIENT, CONSUMER, INTERNAL, PRODUCER, SECOND, SERVER, request, span
 
 pytestmark = pytest.mark.slow
@@ -89,7 +88,6 @@ CASES = {
 
 @pytest.mark.parametrize("case", CASES)
 def test_request_counts_where_it_enters(service, tenant, case):
-    require_native()
     exports, requests, errors = CASES[case]
     service.feed(exports + traces(2, WEB, start=START - MINUTE), tenant=tenant)
 
@@ -103,14 +101,6 @@ def test_answer_names_the_helpers_that_it_leaves_out(service, tenant):
     service.feed(CASES["helper"][0], tenant=tenant)
 
     assert service.get("/api/v1/service-map/incoming", {}, tenant=tenant)["helpers"] == ["flags"]
-
-
-def test_reduced_mode_counts_the_first_server_and_not_the_load_generator(service, tenant):
-    service.feed(CASES["load generator"][0], tenant=tenant, use_views=True)
-
-    total = service.get("/api/v1/service-map/incoming", {}, tenant=tenant)["total"]
-
-    assert (total["requests"], total["errors"]) == (4, 1)
 
 
 def test_empty_range_has_no_total(service, tenant):

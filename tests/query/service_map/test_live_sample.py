@@ -5,7 +5,6 @@ from spanhouse_calls.reading import SpanReader
 from spanhouse_query.service_map import live_edges
 
 from tests.support.clock import current_time
-from tests.support.native import require_native
 from tests.support.spans import CLIENT, CONSUMER, PRODUCER, SECOND, SERVER, request, span
 
 pytestmark = pytest.mark.slow
@@ -15,7 +14,6 @@ MAP = "/api/v1/service-map"
 
 @pytest.fixture(autouse=True)
 def little_memory(monkeypatch):
-    require_native()
     monkeypatch.setattr("spanhouse_calls.matching.Matching.max_spans", 8000)
 
 

@@ -7,7 +7,6 @@ from spanhouse_query.service_map.equal_names import name_queues
 from tests.query.edge_rollup import roll_up
 from tests.query.queues.messages import END, MINUTE, RANGE, START
 from tests.support.metrics import counter, gauge, metrics_request, number
-from tests.support.native import require_native
 from tests.support.spans import CLIENT, CONSUMER, PRODUCER, SECOND, SERVER, key_values, request, span
 
 AT = START + 10 * MINUTE
@@ -85,7 +84,6 @@ def test_rpc_service_with_several_servers_belongs_to_the_one_that_answered_the_c
 
 @pytest.mark.slow
 def test_settlements_and_declarations_are_no_calls(feed):
-    require_native()
     broker = {"messaging.system": "rabbitmq", "network.peer.address": "10.0.0.6"}
     spans = [client(name, broker) for name in ("basic.ack", "basic.nack", "basic.qos", "queue.declare", "commit")]
     spans += [
@@ -100,7 +98,6 @@ def test_settlements_and_declarations_are_no_calls(feed):
 
 @pytest.mark.slow
 def test_bookkeeping_of_drivers_is_no_call(service, tenant, feed):
-    require_native()
     names = ("sql.rows", "sql.conn.reset_session", "sql.conn.prepare", "sql:rows_next", "db.Connect", "PDO::prepare")
     steps = [client(name, POSTGRES) for name in names]
     steps += [client(name, POSTGRES, error=True) for name in ("sql.conn.reset_session", "sql.conn.exec")]
@@ -119,8 +116,6 @@ def test_bookkeeping_of_drivers_is_no_call(service, tenant, feed):
 @pytest.mark.slow
 @pytest.mark.parametrize("address", ["pg", "localhost"])
 def test_client_without_a_namespace_calls_the_only_database_at_its_address(service, tenant, feed, address):
-    if address == "localhost":
-        require_native()
     server = POSTGRES | {"server.address": address}
 
     calls = feed({"go": [client("query", server)], "java": [client("query", server | {"db.name": "shop"})]})
@@ -134,7 +129,6 @@ def test_client_without_a_namespace_calls_the_only_database_at_its_address(servi
 
 @pytest.mark.slow
 def test_namespace_of_a_peer_selects_the_service(service, tenant, feed):
-    require_native()
     for name, namespace in (("api", "shop"), ("bank/api", "bank")):
         export = request({name: [span(start=AT)]})
         export.resource_spans[0].resource.attributes.extend(key_values({"service.namespace": namespace}))
@@ -161,7 +155,7 @@ def test_different_descriptions_of_one_broker_are_one_queue(feed):
     sent = message("kafka", cluster="eu", parent=outer)
     received = message("kafka", CONSUMER, parent=sent)
     handled = message("spring_integration", CONSUMER, parent=received)
-    feed({"web": [message("kafka")]}, use_views=True)
+    feed({"web": [message("kafka")]})
 
     assert feed({"web": [outer, sent], "worker": [received, handled]}) == {
         ("web", "orders"): 2,
@@ -171,7 +165,6 @@ def test_different_descriptions_of_one_broker_are_one_queue(feed):
 
 @pytest.mark.slow
 def test_kafka_clusters_have_their_own_topics(feed):
-    require_native()
 
     calls = feed({"web": [message("kafka", cluster="eu"), message("kafka", cluster="us")]})
 
@@ -180,7 +173,6 @@ def test_kafka_clusters_have_their_own_topics(feed):
 
 @pytest.mark.slow
 def test_all_endpoints_tell_queues_of_two_brokers_apart(service, tenant, feed):
-    require_native()
     sent = message("kafka")
     spans = {"web": [sent, message("rabbitmq", start=START)], "worker": [message("kafka", CONSUMER, parent=sent)]}
     lag = gauge("kafka.consumer_group.lag_sum", number(7, at=END - SECOND, attributes={"topic": "orders"}))

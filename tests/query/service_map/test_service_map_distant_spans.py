@@ -5,8 +5,7 @@ import time
 
 import pytest
 
-from tests.support.distant_calls import DAY, HOST, HOUR, MINUTE, QUEUE, backdate_views, cases, linked, store_side
-from tests.support.native import require_native
+from tests.support.distant_calls import DAY, HOST, HOUR, MINUTE, QUEUE, cases, linked, store_side
 from tests.support.spans import CLIENT, CONSUMER, PRODUCER, SECOND, SERVER, request, span
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("real_clock")]
@@ -14,22 +13,13 @@ pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("real_clock")]
 MAP = "/api/v1/service-map"
 
 
-@pytest.fixture(scope="module", params=[False, True], ids=["native", "views"])
-def use_views(request):
-    if not request.param:
-        require_native()
-    return request.param
-
-
 @pytest.fixture(scope="module")
-def stored(service, use_views):
+def stored(service):
     """Return tenant and case by the name of the case."""
     named = {name: (secrets.token_hex(6), case) for name, case in cases().items()}
     by_tenant = dict(named.values())
-    store_side(service.store, service.folder, by_tenant, "front", is_first=True, use_views=use_views)
-    if use_views:
-        backdate_views(service.store, by_tenant)
-    store_side(service.store, service.folder, by_tenant, "back", is_first=False, use_views=use_views)
+    store_side(service.store, service.folder, by_tenant, "front", is_first=True)
+    store_side(service.store, service.folder, by_tenant, "back", is_first=False)
     return named
 
 
@@ -54,13 +44,13 @@ def test_call_counts_once_in_the_minute_of_the_called_span(service, stored, name
 
 
 @pytest.mark.parametrize("offset", [-2 * DAY, 10 * MINUTE, 5 * HOUR], ids=["days behind", "ahead", "hours ahead"])
-def test_cached_minute_gets_its_caller_with_a_wrong_clock(service, tenant, use_views, offset):
+def test_cached_minute_gets_its_caller_with_a_wrong_clock(service, tenant, offset):
     now = time.time_ns()
     caller = span(kind=CLIENT, start=now + offset, attributes=HOST)
-    service.feed([request({"api": [span(kind=SERVER, parent=caller, start=now)]})], tenant=tenant, use_views=use_views)
+    service.feed([request({"api": [span(kind=SERVER, parent=caller, start=now)]})], tenant=tenant)
     assert edges_in_minute(service, tenant, now) == []
 
-    service.feed([request({"phone": [caller]})], tenant=tenant, use_views=use_views)
+    service.feed([request({"phone": [caller]})], tenant=tenant)
 
     assert ends(edges_in_minute(service, tenant, now)) == [("phone", "api")]
     assert ends(edges_in_minute(service, tenant, now, q='service = "api"')) == [("phone", "api")]

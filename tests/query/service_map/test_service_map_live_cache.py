@@ -1,13 +1,10 @@
 """Calls of minutes that are not rolled up are matched again only if the result may have changed."""
 
-import time
-
 import pytest
 from spanhouse_calls import Matching
 from spanhouse_calls.reading import SpanReader
 
-from tests.support.clock import current_time, using_clock
-from tests.support.native import require_native
+from tests.support.clock import current_time
 from tests.support.spans import CLIENT, CONSUMER, INTERNAL, PRODUCER, SECOND, SERVER, request, segment, span
 
 pytestmark = pytest.mark.slow
@@ -32,13 +29,11 @@ def around(now):
     return {"from": now - 120 * SECOND, "to": now + 300 * SECOND}
 
 
-@pytest.mark.parametrize("use_views", [False, True])
-@using_clock(time.time_ns)  # the views date arrivals with the clock of ClickHouse
-def test_calls_are_matched_again_after_any_new_span(service, tenant, matchings, tmp_path, use_views):
+def test_calls_are_matched_again_after_any_new_span(service, tenant, matchings, tmp_path):
     def insert(name, new_span):
         path = tmp_path / f"{tenant}-{name}"
         path.write_bytes(segment([request({name: [new_span]}).SerializeToString()], tenant=tenant))
-        service.store.insert_segment(path, path.name, use_views=use_views)
+        service.store.insert_segment(path, path.name)
 
     now = current_time()
     parent = span(kind=INTERNAL, start=now)
@@ -61,22 +56,19 @@ def test_calls_that_wait_now_or_later_are_not_cached(service, tenant, matchings,
     assert len(matchings) == 2
 
 
-@pytest.mark.parametrize("use_views", [False, True])
 @pytest.mark.parametrize("minutes_later", [-4, 6])
-@using_clock(time.time_ns)  # the views date arrivals with the clock of ClickHouse
-def test_new_called_span_outside_the_range_answers_a_live_call(service, tenant, minutes_later, use_views):
+def test_new_called_span_outside_the_range_answers_a_live_call(service, tenant, minutes_later):
     now = current_time()
     call = span(kind=CLIENT, start=now, attributes={"db.system.name": "redis"})
     service.feed([request({"web": [call]})], tenant=tenant)
     assert len(service.get(MAP, around(now), tenant=tenant)["edges"]) == 1
 
     called = span(kind=SERVER, parent=call, start=now + minutes_later * 61 * SECOND)
-    service.feed([request({"cache": [called]})], tenant=tenant, use_views=use_views)
+    service.feed([request({"cache": [called]})], tenant=tenant)
     assert service.get(MAP, around(now), tenant=tenant)["edges"] == []
 
 
 def test_minutes_outside_the_range_are_not_read_again_for_live_spans(service, tenant, monkeypatch):
-    require_native()
     reads, read = [], SpanReader.callee_keys_nearby
     monkeypatch.setattr(SpanReader, "callee_keys_nearby", lambda *arguments: reads.append(1) or read(*arguments))
     now = current_time()
@@ -88,7 +80,6 @@ def test_minutes_outside_the_range_are_not_read_again_for_live_spans(service, te
 
 @pytest.mark.parametrize("arrivals", [(0, 1, 2), (2, 1, 0), (0, 0, 0)])
 def test_only_new_segments_are_read(service, tenant, monkeypatch, arrivals):
-    require_native()
     rows, read = [], SpanReader.segment_spans
 
     async def record(*arguments):
@@ -112,7 +103,6 @@ def test_only_new_segments_are_read(service, tenant, monkeypatch, arrivals):
 
 
 def test_segment_is_read_again_until_it_has_all_announced_spans(service, tenant):
-    require_native()
     now, store, values = current_time(), service.store, {"tenant": tenant}
     cart = "spans_v2 WHERE tenant = {tenant:String} AND service = 'cart'"
     service.feed([request({name: [span(kind=SERVER, start=now)] for name in ("web", "cart")})], tenant=tenant)
@@ -126,7 +116,6 @@ def test_segment_is_read_again_until_it_has_all_announced_spans(service, tenant)
 
 
 def test_only_new_spans_and_the_other_spans_of_their_calls_are_matched(service, tenant, matchings):
-    require_native()
     now = current_time()
     call = span(kind=CLIENT, start=now)
     steps = [
@@ -148,7 +137,6 @@ def test_only_new_spans_and_the_other_spans_of_their_calls_are_matched(service, 
 
 
 def test_new_parent_without_a_role_in_calls_completes_a_cached_call(service, tenant):
-    require_native()
     now, store, values = current_time(), service.store, {"tenant": tenant}
     parent = span(kind=INTERNAL, start=now)
     service.feed([request({"cart": [span(kind=SERVER, parent=parent, start=now)]})], tenant=tenant)

@@ -38,14 +38,13 @@ def test_rolled_up_map_equals_the_reference_before_and_after_late_spans(service,
     assert after["meta"]["live"]["from"] > after["meta"]["effective"]["from"]
 
 
-@pytest.mark.parametrize("use_views", [False, True], ids=["blocks", "views"])
-def test_map_is_incomplete_until_late_spans_are_rolled_up(service, tenant, use_views):
+def test_map_is_incomplete_until_late_spans_are_rolled_up(service, tenant):
     start, rollup = time.time_ns() - 1200 * SECOND, create_rollup(service)
 
     def store_call(at):
         client = span(kind=CLIENT, start=at)
         spans = {"web": [client], "cart": [span(kind=SERVER, parent=client, start=at)]}
-        service.feed([request(spans)], tenant=tenant, use_views=use_views)
+        service.feed([request(spans)], tenant=tenant)
 
     def read(path=MAP, seconds=1500):
         return service.get(path, {"from": start, "to": start + seconds * SECOND}, tenant=tenant)
@@ -69,9 +68,9 @@ def test_sum_of_versions_can_exceed_64_bits(service, tenant):
     now = int(time.time()) // 60 * 60
     versions = {"tenant": tenant, "first": now - minutes * 60, "version": time.time_ns() // 1000}
     service.store.command(
-        "INSERT INTO edge_minutes (tenant, minute, version)"
-        " SELECT {tenant:String}, toDateTime({first:Int64} + 60 * number, 'UTC'), {version:UInt64} + number"
-        f" FROM numbers({minutes})",
+        "INSERT INTO service_edges_1m (tenant, minute, version, stamp, server_type)"
+        " SELECT {tenant:String}, toDateTime({first:Int64} + 60 * number, 'UTC'), {version:UInt64} + number AS new,"
+        f" new, 'none' FROM numbers({minutes})",
         versions,
     )
     assert minutes * versions["version"] > 2**64

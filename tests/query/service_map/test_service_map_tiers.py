@@ -128,9 +128,9 @@ def test_hours_replace_deleted_minutes(service, tenant):
     feed(service, tenant, rnd, [(name, shift(span, 5 * DAY)) for name, span in spans])
     roll_up(service)
     deleted_before = time.time_ns() - 6 * DAY
-    for table, column in (("service_edges_1m", "minute"), ("edge_minutes", "minute"), ("red_1m", "minute")):
+    for table in ("service_edges_1m", "red_1m"):
         service.store.command(
-            f"DELETE FROM {table} WHERE tenant = {{tenant:String}} AND {column} < toDateTime({{gone:Int64}}, 'UTC')",
+            f"DELETE FROM {table} WHERE tenant = {{tenant:String}} AND minute < toDateTime({{gone:Int64}}, 'UTC')",
             {"tenant": tenant, "gone": deleted_before // 10**9},
         )
 

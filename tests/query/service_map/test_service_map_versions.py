@@ -2,7 +2,6 @@ import pytest
 
 from tests.query.edge_rollup import roll_up
 from tests.support.clock import NOW
-from tests.support.native import remove_native
 from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, key_values, request, span
 
 pytestmark = pytest.mark.slow
@@ -86,8 +85,7 @@ def test_short_windows_use_the_time_of_spans(service, tenant):
     assert by_server(diff["gone"])["old"]["client"] == ["1"]
 
 
-def test_long_windows_use_the_time_of_arrival(service, tenant, monkeypatch):
-    remove_native(monkeypatch)  # `call_halves` keeps the calls, as a rollup would
+def test_long_windows_use_the_time_of_arrival(service, tenant):
     begin = LATER - 10 * HOUR
     for start, version, peer in ((begin + HOUR, "1", "old"), (begin + 6 * HOUR, "2", "new")):
         service.feed(build_call(start, ("web", version), (peer, "9")), tenant=tenant, received_at=start + 2 * SECOND)
@@ -98,12 +96,12 @@ def test_long_windows_use_the_time_of_arrival(service, tenant, monkeypatch):
     assert by_server(diff["gone"]) == {"old": versions(["1"], ["9"])}
 
 
-def test_windows_with_deleted_spans_use_the_time_of_arrival(service, tenant, monkeypatch):
-    remove_native(monkeypatch)  # `call_halves` keeps the calls, as a rollup would
+def test_windows_with_deleted_spans_use_the_time_of_arrival(service, tenant):
     begin = START - 8 * 24 * HOUR
     for start, version, peer in ((begin, "1", "old"), (begin + 10 * MINUTE, "2", "new")):
         service.feed(build_call(start, ("web", version), (peer, "9")), tenant=tenant, received_at=start + 2 * SECOND)
-    service.store.command("DELETE FROM spans WHERE tenant = {tenant:String}", {"tenant": tenant})
+    roll_up(service)
+    service.store.command("DELETE FROM spans_v2 WHERE tenant = {tenant:String}", {"tenant": tenant})
 
     window = {"from": begin + 10 * MINUTE, "to": begin + 20 * MINUTE}
     diff = service.get(DIFF, window, tenant=tenant)

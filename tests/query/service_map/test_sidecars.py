@@ -14,7 +14,6 @@ from tests.query.service_map.deployments import (
     forget_new_columns,
     get,
 )
-from tests.support.native import require_native
 from tests.support.spans import CLIENT, MILLISECOND, SERVER, span
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("empty_tables")]
@@ -28,11 +27,6 @@ SIDECARS = dict.fromkeys(
     ],
     4,
 )
-
-
-@pytest.fixture(autouse=True)
-def _native():
-    require_native()
 
 
 def mesh(suffix=".shop", *, has_applications=True, start=START + MINUTE, count=4):

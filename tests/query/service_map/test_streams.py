@@ -5,7 +5,6 @@ import pytest
 from tests.query.edge_rollup import roll_up
 from tests.query.metrics.from_spans.asking import MINUTE, START, query_numbers
 from tests.query.service_map.deployments import export, get
-from tests.support.native import require_native
 from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, span
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("empty_tables")]
@@ -16,11 +15,6 @@ DEADLINE_EXCEEDED, UNAVAILABLE = ({"rpc.system": "grpc", "rpc.grpc.status_code":
 LIFE, QUICK = 10 * MINUTE, 20 * MILLISECOND
 END = START + MINUTE + 30 * SECOND
 DAY = 24 * 60 * MINUTE
-
-
-@pytest.fixture(autouse=True)
-def _native():
-    require_native()
 
 
 def call(name=EVENTS, duration=LIFE, *, end=END, fails=(), client=None, server=None, is_answered=True):

@@ -35,7 +35,7 @@ def _roll_up_small_minutes(monkeypatch):
     monkeypatch.setattr(resources, "MIN_CALLS", 3)
 
 
-def send_traffic(service, *, use_views=False, trace_state=""):
+def send_traffic(service, *, trace_state=""):
     """Send six minutes. The regions exchange calls only in the first three, and the fifth has a single call."""
     traffic = Traffic()
     for minute in (-3, -2, -1, 0, 2):
@@ -55,7 +55,7 @@ def send_traffic(service, *, use_views=False, trace_state=""):
         for span in spans:
             span.trace_state = trace_state
     tenant = fresh_tenant()
-    service.feed(traffic.exports(), tenant=tenant, use_views=use_views)
+    service.feed(traffic.exports(), tenant=tenant)
     return tenant
 
 
@@ -83,9 +83,8 @@ def read_from_spans(service, tenant, **parameters):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("use_views", [False, True], ids=["blocks", "views"])
-def test_busy_minutes_come_from_rollups_and_others_from_spans(service, use_views):
-    tenant = send_traffic(service, use_views=use_views)
+def test_busy_minutes_come_from_rollups_and_others_from_spans(service):
+    tenant = send_traffic(service)
     roll_up(service)
 
     tiers, topology = read_topology(service, tenant)
@@ -187,7 +186,9 @@ def test_failure_does_not_stop_the_service_map(service, monkeypatch, failing_tab
     monkeypatch.setattr(QueryPool, "insert", insert_or_fail)
     roll_up(service)
 
-    published = service.store.rows("SELECT DISTINCT minute FROM edge_minutes WHERE tenant = {t:String}", {"t": tenant})
+    published = service.store.rows(
+        "SELECT DISTINCT minute FROM edge_versions_1m WHERE tenant = {t:String}", {"t": tenant}
+    )
     assert len(published) == 6
     assert read_topology(service, tenant) == (["raw"], read_from_spans(service, tenant))
 

@@ -32,7 +32,7 @@ spans = st.fixed_dictionaries(
         "trace_state": st.sampled_from(["", "ot=th:c"]),
     }
 )
-segments = st.tuples(st.lists(spans, min_size=1, max_size=12), st.integers(0, 1), st.booleans())
+segments = st.tuples(st.lists(spans, min_size=1, max_size=12), st.integers(0, 1))
 
 
 def create_span(end, service, age, trace_state, **fields):
@@ -57,9 +57,9 @@ def read_answers(service, tenant, end, length):
 @given(st.lists(segments, min_size=2, max_size=4), st.integers(1, 20))
 def test_cached_answers_equal_uncached_ones_after_each_late_segment(service, segments, length):
     tenants, end = [fresh_tenant(), fresh_tenant()], (current_time() // MINUTE - 2) * MINUTE
-    for items, owner, use_views in segments:
+    for items, owner in segments:
         export = request(group_by_service(create_span(end, **item) for item in items))
-        service.feed([export], tenant=tenants[owner], use_views=use_views)
+        service.feed([export], tenant=tenants[owner])
         cached = [read_answers(service, tenant, end, length) for tenant in tenants]
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(summary, "_MAX_PERIODS", 0)

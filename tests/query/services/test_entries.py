@@ -11,16 +11,10 @@ from tests.query.service_map.deployments import count_calls, get
 from tests.support import field_traces as shapes
 from tests.support.effort import IS_RELEASE
 from tests.support.field_traces import GET, Trace
-from tests.support.native import require_native
 from tests.support.request_kinds import proxy_span
 from tests.support.spans import CLIENT, INTERNAL, SECOND, SERVER, group_by_service, request
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("empty_tables")]
-
-
-@pytest.fixture(autouse=True)
-def _native():
-    require_native()
 
 
 def send(service, tenant, *segments):

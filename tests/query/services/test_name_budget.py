@@ -8,7 +8,6 @@ import pytest
 from spanhouse_storage import native
 
 from tests.support.clock import NOW
-from tests.support.native import require_native
 from tests.support.spans import SECOND, SERVER, frame, request, span
 
 pytestmark = pytest.mark.slow
@@ -29,7 +28,6 @@ def random_words(count):
 
 @pytest.fixture(scope="module")
 def get(service):
-    require_native()
     tenant = secrets.token_hex(8)
     orders = [f"GET /v2/orders/{number}" for number in range(5000)]
     service.feed(
@@ -74,7 +72,6 @@ def test_finding_names_the_services(get):
 
 
 def test_environments_beyond_the_budget_count_together(service, tenant):
-    require_native()
     exports = [request({"web": spans_named(["GET /"])}, environment=f"review-{number}") for number in range(130)]
     service.feed(exports, tenant=tenant)
 
@@ -84,7 +81,6 @@ def test_environments_beyond_the_budget_count_together(service, tenant):
 
 
 def test_segment_counts_once_if_it_is_repeated_with_another_budget(service, tenant, tmp_path):
-    require_native()
     service.feed([request({"web": spans_named(random_words(2000))})], tenant=tenant)
     segment = tmp_path / "segment"
     segment.write_bytes(frame(request({"web": spans_named(["late"] * 3)}).SerializeToString(), tenant=tenant))

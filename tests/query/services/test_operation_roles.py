@@ -3,7 +3,6 @@
 import pytest
 
 from tests.query.traffic import RANGE, Traffic
-from tests.support.native import require_native
 from tests.support.spans import CLIENT, INTERNAL, PRODUCER, SERVER
 
 pytestmark = pytest.mark.slow
@@ -30,7 +29,6 @@ def shop(t):
 
 @pytest.fixture
 def get(service, tenant):
-    require_native()
     service.feed(Traffic(shop, runs=60).requests, tenant=tenant)
     return lambda path, **parameters: service.get(f"/api/v1/{path}", RANGE | parameters, tenant=tenant)
 
@@ -77,7 +75,6 @@ def test_latency_of_a_request_leaves_out_other_spans_with_its_name(service, tena
         root = t.add("web", SERVER, name="GET", attributes={"http.request.method": "GET", "http.route": "/cart"})
         t.add("web", CLIENT, root, name="GET /cart")
 
-    require_native()
     service.feed(Traffic(forward).requests, tenant=tenant)
     parameters = RANGE | {"service": "web", "by": "request", "operation": "GET /cart"}
 

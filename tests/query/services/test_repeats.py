@@ -5,7 +5,6 @@ import pytest
 from tests.query.metrics.from_spans.asking import START
 from tests.query.service_map.deployments import get
 from tests.support.field_traces import POST, QUEUE, Trace
-from tests.support.native import require_native
 from tests.support.spans import (
     CLIENT,
     CONSUMER,
@@ -26,7 +25,6 @@ TOOL = "tools/call forecast"
 
 @pytest.fixture(params=[True, False], ids=["flags", "no flags"])
 def trace(request):
-    require_native()
     return Trace(START, has_flags=request.param)
 
 

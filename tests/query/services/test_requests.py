@@ -9,7 +9,6 @@ from spanhouse_storage.span_columns import REQUEST_NAME
 
 from tests.support import request_kinds as kinds
 from tests.support.clock import NOW
-from tests.support.native import require_native
 from tests.support.spans import CLIENT, CONSUMER, MILLISECOND, SECOND, SERVER, request, span
 
 pytestmark = pytest.mark.slow
@@ -21,7 +20,6 @@ RANGE = {"from": START, "to": START + MINUTE}
 
 @pytest.fixture
 def get(service, tenant):
-    require_native()
     return lambda path, **parameters: service.get(f"/api/v1/{path}", RANGE | parameters, tenant=tenant)
 
 
@@ -271,25 +269,25 @@ def test_sidecar_belongs_to_its_workload(service, tenant, get, suffix, shares_se
             assert get("latency", service=name, total="true", **selection)["series"][0]["points"][0]["requests"] == 1
 
 
-def test_environment_selects_rollups_and_the_spans_of_unclassified_rows(service, tenant, get):
-    def feed(environment, counts, **options):
+def test_environment_selects_rollups_and_spans(service, tenant, get):
+    def feed(environment, counts):
         spans = {name: [span(kind=SERVER, start=START) for _ in range(number)] for name, number in counts.items()}
-        service.feed([request(spans, environment=environment)], tenant=tenant, **options)
+        service.feed([request(spans, environment=environment)], tenant=tenant)
 
     feed("production", {"web": 1, "pay": 2})
     feed("staging", {"web": 4})
     answer = get("services", environment="production")
     assert (count(get, environment="production"), answer["meta"]["tier"]) == ({"web": (1, 0), "pay": (2, 0)}, "minute")
 
-    feed("production", {"web": 8, "pay": 16}, use_views=True)
-    feed("staging", {"web": 32}, use_views=True)
+    feed("production", {"web": 8, "pay": 16})
+    feed("staging", {"web": 32})
 
     assert count(get) == {"web": (45, 0), "pay": (18, 0)}
     assert count(get, environment="production", compare="true") == {"web": (9, 0), "pay": (18, 0)}
     for selection in ({}, {"exact": "true"}):
         assert get("latency", environment="staging", total="true", **selection)["series"][0]["n"] == 36
     requests = "spanhouse_service_requests_total"
-    assert query(service, tenant, requests, "environment") == {"production": 19, "staging": 4, "(unknown)": 40}
+    assert query(service, tenant, requests, "environment") == {"production": 27, "staging": 36}
 
 
 def test_exemplars_of_requests_have_their_environment(service, tenant, get):

@@ -28,8 +28,7 @@ def shared_tenant(service):
     tenant, rnd = fresh_tenant(), random.Random(1)
     spans = [span(start=START, attributes={"order.note": rnd.randbytes(VALUE_BYTES // 2).hex()}) for _ in range(SPANS)]
     service.feed([request({"web": spans})], tenant=tenant)
-    for table in ("spans", "spans_v2"):  # only merged parts store keys and values apart
-        service.store.command(f"OPTIMIZE TABLE {table} FINAL")
+    service.store.command("OPTIMIZE TABLE spans_v2 FINAL")  # only merged parts store keys and values apart
     return tenant
 
 

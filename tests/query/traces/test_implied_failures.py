@@ -8,7 +8,6 @@ from spanhouse_query.traces.files.answer import describe_file
 
 from tests.query.service import fresh_tenant
 from tests.support.clock import NOW
-from tests.support.native import require_native
 from tests.support.spans import CLIENT, SECOND, SERVER, request, span
 
 pytestmark = pytest.mark.slow
@@ -29,7 +28,6 @@ PATH = f"/api/v1/traces/{SPANS['implied'].trace_id.hex()}"
 
 @pytest.fixture(scope="module")
 def get(service):
-    require_native()
     tenant = fresh_tenant()
     service.feed([request({"proxy": list(SPANS.values())})], tenant=tenant)
     return lambda path, parameters=None: service.get(path, parameters, tenant=tenant)
@@ -87,7 +85,6 @@ def test_tempo_and_jaeger_use_the_sent_status(get):
 
 
 def test_file_and_store_agree_on_the_failed_spans(service, tenant):
-    require_native()
     root = span(start=START)
     options = [
         [{}, {"error": True}, {"error": "false"}, {"error.type": "timeout"}, {"error.type": ""}],

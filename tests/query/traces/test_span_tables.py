@@ -1,4 +1,4 @@
-"""Traces in the table of native blocks, in the table of the views, and in the cache."""
+"""Traces in the table of spans and in the cache."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def span_names(service, tenant, trace_id):
     return columns["name"]
 
 
-def test_trace_grows_when_spans_arrive_in_either_table(service, tenant):
+def test_trace_grows_when_spans_arrive(service, tenant):
     root = span("root", kind=SERVER, start=START)
     early, late = (span(name, parent=root, start=START + n * SECOND) for n, name in ((1, "early"), (30, "late")))
 
@@ -33,19 +33,18 @@ def test_trace_grows_when_spans_arrive_in_either_table(service, tenant):
     assert span_names(service, tenant, root.trace_id) == ["root"]
     service.feed([request({"web": [late]})], tenant=tenant)
     assert span_names(service, tenant, root.trace_id) == ["root", "late"]
-    service.feed([request({"web": [early]})], tenant=tenant, use_views=True)
+    service.feed([request({"web": [early]})], tenant=tenant)
 
     assert span_names(service, tenant, root.trace_id) == ["root", "early", "late"]
 
 
-@pytest.mark.parametrize("use_views", [False, True])
-def test_first_events_links_and_scope_attributes_of_a_tenant_are_read(service, tenant, use_views):
+def test_first_events_links_and_scope_attributes_of_a_tenant_are_read(service, tenant):
     exports = [request({"web": [span(start=START)]}) for _ in range(4)]
     scopes = [export.resource_spans[0].scope_spans[0] for export in exports]
     scopes[1].spans[0].events.add(name="retry", time_unix_nano=START)
     scopes[2].spans[0].links.add(trace_id=b"\xff" * 16, span_id=b"\xfe" * 8)
     scopes[3].scope.attributes.extend(key_values({"library": "web"}))
-    service.feed(exports, tenant=tenant, use_views=use_views)
+    service.feed(exports, tenant=tenant)
 
     for scope in scopes:
         headers = {"Accept": "application/x-protobuf", "X-Scope-OrgID": tenant}
@@ -55,10 +54,10 @@ def test_first_events_links_and_scope_attributes_of_a_tenant_are_read(service, t
         assert (stored.spans[0].events, stored.spans[0].links) == (scope.spans[0].events, scope.spans[0].links)
 
 
-def test_search_relates_spans_of_both_tables(service, tenant):
+def test_search_relates_spans_of_different_segments(service, tenant):
     root = span("root", kind=SERVER, start=START)
     child = span("child", parent=root, start=START + SECOND, error=True)
-    service.feed([request({"web": [root]})], tenant=tenant, use_views=True)
+    service.feed([request({"web": [root]})], tenant=tenant)
     service.feed([request({"cart": [child]})], tenant=tenant)
 
     for q in ('service = "web"', 'service = "cart"', '{service = "web"} > {status = error}'):
@@ -86,11 +85,11 @@ def test_tenants_do_not_share_cached_traces(service, tenant):
     assert span_names(service, f"{tenant}-2", own.trace_id) == ["other"]
 
 
-def test_status_counts_both_tables_without_reading_spans(service, tenant):
+def test_status_counts_spans_without_reading_them(service, tenant):
     (before,) = service.store.rows(STATUS_SQL)
-    for use_views in (False, True):
-        spans = [span(trace_id=b"\1" * 16, start=START + 50 * SECOND + use_views) for _ in range(500)]
-        service.feed([request({"web": spans})], tenant=tenant, use_views=use_views)
+    for offset in (0, 1):
+        spans = [span(trace_id=b"\1" * 16, start=START + 50 * SECOND + offset) for _ in range(500)]
+        service.feed([request({"web": spans})], tenant=tenant)
 
     result = service.client.portal.call(service.store.queries.rows, STATUS_SQL)
 

@@ -6,7 +6,6 @@ from spanhouse_query.traces.extent import ALL_COLUMNS, TraceExtent
 from spanhouse_storage.rows import encode_rows
 
 from tests.support.clock import NOW
-from tests.support.native import require_native
 from tests.support.spans import SECOND, key_values, request, span
 
 pytestmark = pytest.mark.slow
@@ -56,7 +55,6 @@ def test_each_rare_field_of_a_late_span_is_returned(service, tenant):
 
 
 def test_span_that_the_index_does_not_count_yet_has_all_fields(service, tenant, monkeypatch):
-    require_native()
     root = span("root", start=START)
     child = span(parent=root, start=START)
     child.events.add(name="retry", time_unix_nano=START)

@@ -49,18 +49,18 @@ REQUESTS = {
 }
 
 
-def send(service, requests, *, use_views=False):
+def send(service, requests):
     """Store each request in a segment of its own, and return the tenant."""
     tenant, recent = fresh_tenant(), RecentSpans()
     for records in requests:
         body = request_from_zipkin(json.dumps(records).encode(), Repairs(), recent)
-        service.feed([ExportTraceServiceRequest.FromString(body)], tenant=tenant, use_views=use_views)
+        service.feed([ExportTraceServiceRequest.FromString(body)], tenant=tenant)
     return tenant
 
 
 @pytest.fixture(scope="module")
 def tenants(service):
-    return {name: send(service, requests, use_views=name == "part first") for name, requests in REQUESTS.items()}
+    return {name: send(service, requests) for name, requests in REQUESTS.items()}
 
 
 def otlp_spans(document):

@@ -21,7 +21,7 @@ class Tenant:
         self.store, self.directory, self.name = store, directory, uuid.uuid4().hex
         self._api = InProcess(store, Settings(data_dir=directory, segment_age=0.01, metrics_segment_age=0.01), None)
 
-    def fill(self, *, use_views=False):
+    def fill(self):
         traffic = Traffic()
         spans = frame(traffic.spans.SerializeToString(), tenant=self.name)
         segments = {
@@ -31,8 +31,8 @@ class Tenant:
         }
         for signal, data in segments.items():
             (path := self.directory / uuid.uuid4().hex).write_bytes(data)
-            self.store.insert_segment(path, path.name, signal, use_views=use_views)
-        for copy, table in (("important_spans", "all_spans"), ("important_logs", "logs")):
+            self.store.insert_segment(path, path.name, signal)
+        for copy, table in (("important_spans", "spans_v2"), ("important_logs", "logs")):
             self.store.command(f"INSERT INTO {copy} SELECT * FROM {table} WHERE tenant = '{self.name}'")
         return traffic
 

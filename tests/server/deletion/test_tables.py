@@ -11,12 +11,11 @@ from spanhouse_collector.edges.rollup import EdgeRollup
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
 from spanhouse_query.explain.answer import Evidence
 from spanhouse_server.maintenance.deletion.filters import parse_filters
-from spanhouse_storage import QueryPool, StoreUnavailable, engine, native
+from spanhouse_storage import QueryPool, StoreUnavailable, engine
 from spanhouse_storage.deletion import mutations
 
 from tests.server.deletion.personal_data import MARKER, TABLES, read_rows, rows_with
 from tests.support.metrics import gauge, metrics_request, metrics_segment, number
-from tests.support.native import require_native
 from tests.support.spans import SERVER, frame, request, span
 
 pytestmark = pytest.mark.slow
@@ -57,10 +56,9 @@ def test_each_table_says_what_a_deletion_does(shared_store):
     assert Counter(TABLES) == Counter(row["name"] for row in shared_store.rows(f"{sql} AND name != 'shards'"))
 
 
-@pytest.mark.parametrize("use_views", [False, True], ids=["blocks", "views"])
 @pytest.mark.enumerates
-def test_marker_leaves_all_tables_and_answers_and_the_rest_stays(tenant, other, use_views):
-    traffic = tenant.fill(use_views=use_views)
+def test_marker_leaves_all_tables_and_answers_and_the_rest_stays(tenant, other):
+    traffic = tenant.fill()
     roll_up(tenant.store)
     paths = ("/traces", "/logs", "/service-map", "/services/web/operations", "/attributes/user.email/values", "/errors")
     assert [path for path in paths if MARKER not in str(tenant.send(path))] == []
@@ -80,14 +78,14 @@ def test_marker_leaves_all_tables_and_answers_and_the_rest_stays(tenant, other, 
     )
     after = rows_of(tenant)
     assert rows_with(after, MARKER) == rows_with(after, "zelda") == {}  # the index of words has parts of the marker
-    assert ("log_words" in rows_with(before, "zelda")) == (native.is_available() and not use_views)
+    assert "log_words" in rows_with(before, "zelda")
     assert [path for path in paths if MARKER in str(tenant.send(path))] == []
     assert span_names(tenant, traffic.mixed) == ["answer", "call"]
     assert_counts_agree(tenant)
     assert rows_of(other, with_hidden=False) == others
     for table in ("red_1m", "red_1d", "resources", "log_resources", "log_counts_1m", "metric_series"):
         assert after[table] == [row for row in before[table] if MARKER not in row]
-    for table, count in (("spans" if "spans" in before else "spans_v2", 3), ("logs", 2), ("important_spans", 3)):
+    for table, count in (("spans_v2", 3), ("logs", 2), ("important_spans", 3)):
         assert len(after[table]) == len({*after[table]} & {*before[table]}) == count
     assert {"attempt" in row for row in after["attribute_keys"]} == {True}
     exemplars = f"SELECT length(exemplars) AS n FROM metric_numbers WHERE tenant = '{tenant.name}' ORDER BY value"
@@ -109,7 +107,6 @@ def test_topology_loses_deleted_spans_and_its_rollups(tenant, monkeypatch):
 
 
 def test_text_goes_from_the_environments_and_request_names_of_rollups(tenant):
-    require_native()
     routed = span("GET", kind=SERVER, attributes={"http.request.method": "GET", "http.route": f"/{MARKER}"})
     requests = request({"web": [routed]}), request({"cart": [span()]}, environment=MARKER)
     segment = tenant.directory / "segment"

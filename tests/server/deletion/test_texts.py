@@ -15,7 +15,6 @@ from tests.server.deletion.personal_data import MARKER, files_with, read_rows, r
 from tests.server.deletion.test_quarantined_data import add, count_items
 from tests.support.command import FAST_SPAN_EXPORT, run_command, running_server
 from tests.support.logs import logs_request, logs_segment, record, store_logs
-from tests.support.native import require_native
 from tests.support.polling import eventually
 from tests.support.spans import frame, key_values, request, span
 
@@ -97,15 +96,13 @@ def mark_logs():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("where", "use_views"), [(MARKER, False), (f'"{MARKER}" and service = "web"', True)], ids=["blocks", "views"]
-)
-def test_text_leaves_every_place_in_tables_and_quarantine(tenant, tmp_path, where, use_views):
+@pytest.mark.parametrize("where", [MARKER, f'"{MARKER}" and service = "web"'], ids=["text", "text and service"])
+def test_text_leaves_every_place_in_tables_and_quarantine(tenant, tmp_path, where):
     spans = frame(mark_spans().SerializeToString(), tenant=tenant.name)
     for signal, data in ((engine.TRACES, spans), (engine.LOGS, logs_segment([mark_logs()], tenant=tenant.name))):
         add(tmp_path, signal.name, f"{signal.name}.frame", data)
         (path := tmp_path / uuid.uuid4().hex).write_bytes(data)
-        tenant.store.insert_segment(path, path.name, signal, use_views=use_views)
+        tenant.store.insert_segment(path, path.name, signal)
 
     answer = tenant.send("/deletions", {"where": where})
 
@@ -118,7 +115,6 @@ def test_text_leaves_every_place_in_tables_and_quarantine(tenant, tmp_path, wher
 @pytest.mark.slow
 @pytest.mark.parametrize("where", ["zelda", 'user = "zelda"', 'user in ("zelda") and service = "web"', "52.5200"])
 def test_line_is_deleted_by_a_renamed_member_or_by_its_spelling(tenant, where):
-    require_native()
     lines = [r'{"msg":"login","user":"zelda","home":"\/zelda","lat":52.5200}', '{"msg":"login","user":"link"}']
     records = [record(line, attributes={"user": "gateway"}) for line in lines]
     store_logs(tenant.store, logs_request({"web": records}), tenant=tenant.name)

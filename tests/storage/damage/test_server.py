@@ -82,13 +82,13 @@ async def test_deletion_names_a_detached_part_and_only_discarding_removes_it(sto
         (Selection.of_traces("shop", ["ab" * 16]), ["logs"]),
         (Selection(tenant="shop", addresses="true"), ["logs", "metric_series"]),
         (Selection.of_service("shop", "cart"), ["logs", "red_1d", "metric_series", "metric_numbers_1d"]),
-        (Selection.of_tenant("shop"), ["logs", "red_1d", "metric_series", "metric_numbers_1d", "edge_days"]),
+        (Selection.of_tenant("shop"), ["logs", "red_1d", "metric_series", "metric_numbers_1d", "long_spans"]),
     ],
     ids=["trace", "address", "service", "tenant"],
 )
 async def test_deletion_removes_only_parts_that_can_have_its_data(selection, tables):
     register = DamageRegister()
-    names = ("logs", "red_1d", "metric_series", "metric_numbers_1d", "edge_days", "documents")
+    names = ("logs", "red_1d", "metric_series", "metric_numbers_1d", "long_spans", "documents")
     register.replace(Damage(Part(table, "all_1_1_0"), "set_aside", "all_1_1_0") for table in names)
     store = SimpleNamespace(is_embedded=True, damage=register)
 

@@ -19,7 +19,6 @@ from tests.support.earlier_version import (
     extract_earlier_source,
     provide_earlier_native,
 )
-from tests.support.native import require_native
 from tests.support.polling import MAX_SECONDS, eventually
 from tests.system.api import is_log_empty, wait_for_rollup
 from tests.system.earlier_answers import saved
@@ -46,7 +45,6 @@ INTENDED = tomllib.loads(Path(__file__).with_name("differences.toml").read_text(
 @pytest.fixture(scope="module", params=RELEASES)
 def release(request, tmp_path_factory, pytestconfig):
     """Return the version, the source and the PYTHONPATH of a release with its native module."""
-    require_native()
     commit, cache = RELEASES[request.param]
     source = tmp_path_factory.mktemp("release")
     python_path = extract_earlier_source(source, commit)

@@ -6,7 +6,6 @@ import pytest
 
 from tests.query.compat.loki.client import START, Loki
 from tests.support.logs import record
-from tests.support.native import require_native
 from tests.support.spans import SECOND
 
 pytestmark = pytest.mark.slow
@@ -20,7 +19,6 @@ def with_metadata(name, *entries):
 
 @pytest.fixture(scope="module")
 def loki(service, shared_tenant):
-    require_native()
     loki = Loki(service, shared_tenant)
     streams = {
         "order": [ORDER, '{"price":19.9,"n":2.0,"note":":5,"}'],

@@ -6,7 +6,6 @@ from spanhouse_query.compat.loki.translation import parse_logql
 
 from tests.query.compat.loki.client import START, Loki
 from tests.support.logs import record
-from tests.support.native import require_native
 from tests.support.spans import MILLISECOND, SECOND, span
 
 PAY = '{service_name="pay"}'
@@ -15,7 +14,6 @@ JSON = '{service_name="json"}'
 
 @pytest.fixture(scope="module")
 def loki(service, shared_tenant):
-    require_native()
     loki = Loki(service, shared_tenant)
     level = {"level": "ERROR"}
     streams = {

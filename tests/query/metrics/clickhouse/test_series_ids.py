@@ -9,7 +9,6 @@ from spanhouse_storage.metric_units import RECORDED
 from tests.query.metrics.ingest import feed
 from tests.query.metrics.promql_queries import API, at, query_instant, query_value
 from tests.support.metrics import counter, gauge, number
-from tests.support.native import require_native
 from tests.support.past_series import move_series_to_past
 from tests.support.spans import SECOND
 from tests.support.statements import record_statements
@@ -106,7 +105,6 @@ def test_catalogue_of_some_names_leaves_out_other_metrics(service, named_tenant)
 
 
 def test_series_that_has_ended_before_the_range_is_not_selected(service, tenant):
-    require_native()
     feed(service, tenant, {"web": [level(1, "ended", 0), level(1, "living", 600), level(1, "living", 30)]})
     day = {"match[]": "level", "end": at(3600) / SECOND}
 

@@ -16,7 +16,6 @@ from tests.query.metrics.ingest import feed
 from tests.query.metrics.promql_queries import API, at, query_instant, query_value, values_by_labels
 from tests.support.clock import current_time
 from tests.support.metrics import CUMULATIVE, DELTA, counter, gauge, number
-from tests.support.native import require_native
 from tests.support.past_series import move_series_to_past
 from tests.support.spans import SECOND
 
@@ -262,7 +261,6 @@ def test_target_info_ends_when_a_restarted_process_begins(service, tenant):
 
 @pytest.mark.slow
 def test_target_info_ends_with_the_last_point_although_that_arrives_late(service, tenant):
-    require_native()
     for version, seconds in (("1", 0), ("2", 60)):
         resource = {"service.instance.id": "i-1", "service.version": version}
         feed(service, tenant, {"web": [gauge("g", number(1, at=at(seconds)), unit="")]}, resource=resource)

@@ -25,7 +25,7 @@ METRICS = [f"traces_spanmetrics_{name}" for name in ("calls_total", "client_erro
 WINDOWS = [5 * MINUTE, 2 * DAY]
 
 
-def feed_spans(service, tenant, seed, *, use_views=False):
+def feed_spans(service, tenant, seed):
     rng, spans = random.Random(seed), []
     for _ in range(40):
         item = span(
@@ -38,7 +38,7 @@ def feed_spans(service, tenant, seed, *, use_views=False):
         )
         item.trace_state = rng.choice(["", "ot=th:c"])
         spans.append((rng.choice(["web", "cart", "é'"]), item))
-    service.feed([request(group_by_service(spans))], tenant=tenant, use_views=use_views)
+    service.feed([request(group_by_service(spans))], tenant=tenant)
 
 
 async def read_round(queries, now=NOW):
@@ -62,7 +62,6 @@ async def test_counts_equal_the_stored_ones_after_late_spans_and_a_deletion(serv
     changes = [
         lambda: feed_spans(service, tenant, 1),
         lambda: feed_spans(service, tenant, 2),
-        lambda: feed_spans(service, tenant, 3, use_views=True),
         lambda: service.store.command(
             f"ALTER TABLE red_1m DELETE WHERE tenant = '{tenant}' AND service = 'web' SETTINGS mutations_sync = 1"
         ),

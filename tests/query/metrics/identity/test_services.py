@@ -6,7 +6,6 @@ from spanhouse_storage.service_names import find_service
 from tests.query.metrics.identity.resources import level, send
 from tests.query.metrics.ingest import numbers
 from tests.query.metrics.promql_queries import at, query_instant, values_by_labels
-from tests.support.native import require_native
 from tests.support.spans import SECOND
 
 pytestmark = pytest.mark.slow
@@ -72,7 +71,6 @@ def test_promql_for_a_rule_selects_a_workload(service):
 
 
 def test_native_module_and_python_find_the_same_service(service, tenant):
-    require_native()
     rows = service.store.rows("SELECT DISTINCT service, attributes FROM resources WHERE tenant = 'names'")
 
     assert len(rows) == len(RESOURCES) + 1

@@ -118,8 +118,7 @@ def test_p_value_depends_on_sample_size():
 
 @pytest.mark.slow
 def test_trace_with_deleted_spans_is_not_found(service, tenant, slow):
-    for table in ("spans", "spans_v2"):
-        service.store.command(f"DELETE FROM {table} WHERE tenant = {{tenant:String}}", {"tenant": tenant})
+    service.store.command("DELETE FROM spans_v2 WHERE tenant = {tenant:String}", {"tenant": tenant})
 
     analysis = service.response(f"/api/v1/traces/{slow}/analysis", tenant=tenant)
     comparison = service.response("/api/v1/traces/compare", {"trace": slow}, tenant=tenant)
