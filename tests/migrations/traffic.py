@@ -53,12 +53,7 @@ def read_answers(server, **parameters):
     edges = server.get_json("/api/v1/service-map", **selection)["edges"]
     return {
         "services": {
-            service["name"]: (
-                service["requests"],
-                service["errors"],
-                service["latency"]["p50_ns"],
-                service["latency"]["p95_ns"],
-            )
+            service["service"]: (service["requests"], service["errors"], service["latency_ns"])
             for service in services
             if service["requests"]
         },
