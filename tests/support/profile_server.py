@@ -19,7 +19,7 @@ _CONFIG = """<clickhouse>
 <listen_host>127.0.0.1</listen_host><http_port>{}</http_port><tcp_port>{}</tcp_port>
 <users_config>users.xml</users_config>
 </clickhouse>"""
-_USER = "<{0}><password/><networks><ip>127.0.0.1</ip></networks><profile>{0}</profile></{0}>"
+_USER = "<{0}><password/><networks><ip>127.0.0.1</ip></networks><profile>{0}</profile>{1}</{0}>"
 
 
 def elements(**values: object) -> str:
@@ -33,19 +33,27 @@ def fixed(**values: object) -> str:
 
 
 class ProfileServer:
-    """A context manager that runs the server, and kills it at the end. profiles: their XML by the name of the user."""
+    """A context manager that runs the server, and kills it at the end.
 
-    def __init__(self, directory: Path, has_schema: bool = True, **profiles: str) -> None:
+    profiles: their XML by the name of the user. users: further XML elements by the name of the user, such as grants.
+    """
+
+    def __init__(
+        self, directory: Path, has_schema: bool = True, users: dict[str, str] | None = None, **profiles: str
+    ) -> None:
         self._directory = directory
         directory.mkdir(parents=True, exist_ok=True)
         if has_schema:
             copy_schema(directory / "data")
         http, tcp = free_ports(2)
         self.url = f"http://127.0.0.1:{http}"
-        profiles = {"default": elements(**NO_COMPILATION), **profiles}
-        users = elements(profiles=elements(**profiles), users="".join(map(_USER.format, profiles)))
+        users = users or {}
+        profiles = {"default": elements(**NO_COMPILATION), **dict.fromkeys(users, ""), **profiles}
+        accounts = "".join(_USER.format(name, users.get(name, "")) for name in profiles)
         (directory / "config.xml").write_text(_CONFIG.format(http, tcp))
-        (directory / "users.xml").write_text(elements(clickhouse=users))
+        (directory / "users.xml").write_text(
+            elements(clickhouse=elements(profiles=elements(**profiles), users=accounts))
+        )
 
     def __enter__(self) -> ProfileServer:
         script = Path(__file__).with_name("listening_engine.py")

@@ -22,7 +22,7 @@ ALL_PLACEMENTS = {
     **PLACEMENTS,
     **dict.fromkeys(("spans", "call_halves"), Placement.TRACE),
     **dict.fromkeys(("displaced_spans", *INGEST_INPUTS), Placement.DERIVED),
-    **dict.fromkeys(("spans_v2_copy", "red_1m_copy", "red_1h_copy", "red_1d_copy"), Placement.DERIVED),
+    **dict.fromkeys(("spans_v2_copy", "spans_v2_next", "red_1m_copy", "red_1h_copy", "red_1d_copy"), Placement.DERIVED),
     **dict.fromkeys(("edge_minutes", "edge_hours", "edge_days"), Placement.EVERYWHERE),
 }
 ALL_TTLS = {

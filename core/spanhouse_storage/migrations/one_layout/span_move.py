@@ -1,7 +1,7 @@
-"""Moving of spans from another table into `spans_v2`, day by day. Methods raise StoreError.
+"""Moving of spans from one table into another, day by day. Methods raise StoreError.
 
 The spans of a day are counted by WAL segment in both tables. Suppose that the source has 50 spans of segment A and 70
-of B, and `spans_v2` has 50 of A. Then B is copied. A batch of segments is one block, which is stored completely or not
+of B, and the target has 50 of A. Then B is copied. A batch of segments is one block, which is stored completely or not
 at all, so after a kill each segment is either there or missing. Spans stay on their shard, where other tables count
 them.
 """
@@ -19,8 +19,6 @@ from spanhouse_storage.migrations.preconditions import require_space, require_vi
 from spanhouse_storage.migrations.progress import Progress
 from spanhouse_storage.migrations.upgrade import Upgrade
 from spanhouse_storage.sql import literal, settings_clause
-
-TARGET = "spans_v2"
 
 _BATCH_SPANS, _BATCH_SEGMENTS = 50_000, 1000
 _MOVE_SECONDS, _POLL_SECONDS = 1800, 5
@@ -74,13 +72,13 @@ async def check_move(upgrade: Upgrade, table: str) -> None:
 
 
 class SpanMove:
-    def __init__(self, upgrade: Upgrade, source: Source) -> None:
-        self._upgrade, self._source = upgrade, source
+    def __init__(self, upgrade: Upgrade, source: Source, target: str) -> None:
+        self._upgrade, self._source, self._target = upgrade, source, target
         self._settings = settings_clause(source.settings)
         self._batch_spans = _BATCH_SPANS
 
     async def run(self, step: str) -> None:
-        """Give `spans_v2` all spans of the source, which the caller may then drop. step: its name in reports."""
+        """Give the target all spans of the source, which the caller may then drop. step: its name in reports."""
         upgrade, source = self._upgrade, self._source
         await upgrade.wait_for_replicas(source.table)
         days = await upgrade.rows(_DAYS.format(table=upgrade.all_rows(source.table), settings=self._settings))
@@ -99,7 +97,7 @@ class SpanMove:
             progress.advance(sum(segment.spans for segment in batch))
         if missing and await self._find_missing(day):
             raise StoreError(
-                f"{TARGET} still lacks spans of the day {day} from {source.table}; run the migration again"
+                f"{self._target} still lacks spans of the day {day} from {source.table}; run the migration again"
             )
         if source.after_day:
             await source.after_day(day)
@@ -110,15 +108,15 @@ class SpanMove:
     async def _find_missing(self, day: str) -> list[Segment]:
         """Return the segments that only the source has. Expired spans, which may vanish, do not count."""
         upgrade, source = self._upgrade, self._source
-        await upgrade.wait_for_replicas(TARGET)
+        await upgrade.wait_for_replicas(self._target)
         condition = f"_partition_id = {literal(day)}"
-        if (target := await upgrade.read_definition(TARGET)) and target.ttl.expiry:
+        if (target := await upgrade.read_definition(self._target)) and target.ttl.expiry:
             condition += f" AND {target.ttl.expiry} > now()"
         sql = _MISSING_SEGMENTS.format(
             shard=upgrade.shard,
             arrived=source.arrived,
             source=upgrade.all_rows(source.table),
-            target=upgrade.all_rows(TARGET),
+            target=upgrade.all_rows(self._target),
             condition=condition,
             settings=self._settings,
         )
@@ -127,10 +125,10 @@ class SpanMove:
     async def _wait_for_space(self) -> None:
         """Require room for a day. If copied days are on their way to cold storage, wait for them."""
         upgrade = self._upgrade
-        target = await upgrade.read_definition(TARGET)
+        target = await upgrade.read_definition(self._target)
         for _ in range(_MOVE_SECONDS // _POLL_SECONDS if target and target.ttl.moves else 0):
             try:
-                return await require_space(upgrade, TARGET, max)
+                return await require_space(upgrade, self._target, max)
             except DiskFull:
                 upgrade.report("waiting until copied days have moved to the cold storage")
                 await asyncio.sleep(_POLL_SECONDS)
@@ -158,7 +156,7 @@ class SpanMove:
         )
         select, settings = source.select(condition, batch), {**SPAN_LOAD_SETTINGS, **source.settings}
         try:
-            await upgrade.insert(TARGET, ", ".join(source.columns), select, shard, settings)
+            await upgrade.insert(self._target, ", ".join(source.columns), select, shard, settings)
         except StoreError as error:
             if len(batch) == 1 or not (isinstance(error, QueryTooLarge) or is_out_of_memory(error)):
                 raise

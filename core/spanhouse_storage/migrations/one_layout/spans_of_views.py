@@ -14,12 +14,12 @@ from functools import partial
 from spanhouse_runtime.units import SECOND_NS
 
 from spanhouse_storage.errors import SchemaError, StoreError, is_denied
-from spanhouse_storage.migrations.one_layout.span_move import TARGET, Segment, Source, SpanMove, check_move, instant
+from spanhouse_storage.migrations.one_layout.span_move import Segment, Source, SpanMove, check_move, instant
 from spanhouse_storage.migrations.upgrade import Upgrade
 from spanhouse_storage.span_columns import START_NS
 from spanhouse_storage.sql import literal
 
-_TABLE = "spans"
+_TABLE, _TARGET = "spans", "spans_v2"
 _ARRIVED = "fromUnixTimestamp64Nano(toInt64(toUnixTimestamp(ts)) * 1000000000 + 1, 'UTC')"
 # `spans` computes `http_status` itself.
 _NEW_COLUMNS = {
@@ -94,8 +94,8 @@ async def _require_same_row_policies(upgrade: Upgrade) -> None:
         ) from error
     if names := ", ".join(policy["short_name"] for policy in policies):
         raise SchemaError(
-            f"the migration moves the rows of {_TABLE} to {TARGET}, where they would become visible; first create "
-            f"these row policies on {TARGET} too, with the same names: {names}"
+            f"the migration moves the rows of {_TABLE} to {_TARGET}, where they would become visible; first create "
+            f"these row policies on {_TARGET} too, with the same names: {names}"
         )
 
 
@@ -113,15 +113,15 @@ async def move_spans(upgrade: Upgrade) -> None:
         settings={},
         after_day=partial(_announce_day, upgrade),
     )
-    await SpanMove(upgrade, source).run("moving spans")
+    await SpanMove(upgrade, source, _TARGET).run("moving spans")
 
 
 async def _copy_storage_rules(upgrade: Upgrade) -> None:
     """Give `spans_v2` the retention, the further TTL rules and the storage policy that only `spans` has."""
-    source, target = await upgrade.read_definition(_TABLE), await upgrade.read_definition(TARGET)
+    source, target = await upgrade.read_definition(_TABLE), await upgrade.read_definition(_TARGET)
     if not (source and target):
         return
-    alter = f"ALTER TABLE {upgrade.local(TARGET)}"
+    alter = f"ALTER TABLE {upgrade.local(_TARGET)}"
     if target.storage_policy == "default" and source.storage_policy != "default":
         await upgrade.change_local(f"{alter} MODIFY SETTING storage_policy = {literal(source.storage_policy)}")
     others = tuple(dict.fromkeys((*target.ttl.others, *source.ttl.others)))
@@ -153,7 +153,7 @@ async def _announce_day(upgrade: Upgrade, day: str) -> None:
     await upgrade.wait_for_replicas("arrivals")
     for row in shards:
         select = _ARRIVALS.format(
-            spans=upgrade.all_rows(TARGET),
+            spans=upgrade.all_rows(_TARGET),
             halves=upgrade.all_rows("call_halves"),
             arrivals=upgrade.all_rows("arrivals"),
             in_day=in_day,
