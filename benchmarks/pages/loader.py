@@ -20,7 +20,6 @@ from prometheus_client import CollectorRegistry
 from spanhouse_monitors.monitors import Monitors
 from spanhouse_monitors.service_health import http_api as health_api
 from spanhouse_query import QueryConfig, create_app
-from spanhouse_query.http_api.adapter import EndpointAdapter
 from spanhouse_query.http_api.endpoint import bind
 from spanhouse_runtime.units import MILLISECOND_NS
 from spanhouse_server.process_tuning import freeze_imports, tune_allocator
@@ -84,7 +83,7 @@ class Loader:
         app = create_app(
             self.store,
             registry=CollectorRegistry(),
-            more_endpoints={EndpointAdapter: [*monitors.endpoints(lambda: None), *health]},
+            more_endpoints=[*monitors.endpoints(lambda: None), *health],
             clock=lambda: self.now_ms * MILLISECOND_NS,
         )
         headers = {"X-Scope-OrgID": self.tenant}

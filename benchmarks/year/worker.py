@@ -22,7 +22,6 @@ from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.service import Alerting
 from spanhouse_monitors.monitors import Monitors
 from spanhouse_query import QueryConfig, create_app
-from spanhouse_query.http_api.adapter import EndpointAdapter
 from spanhouse_runtime.units import MILLISECOND_NS, SECOND_NS
 from spanhouse_server.process_tuning import freeze_imports, tune_allocator
 from spanhouse_storage import DataDirectory, EmbeddedConfig, Store, StoreConfig, open_store
@@ -86,7 +85,7 @@ class Simulation:
 
     def _start_service(self) -> AsyncClient:
         monitors = Monitors(self._store, QueryConfig(), None, is_only_process=True, clock=self._now_ms)
-        endpoints = {EndpointAdapter: monitors.endpoints(lambda: None)}
+        endpoints = monitors.endpoints(lambda: None)
         app = create_app(self._store, registry=CollectorRegistry(), more_endpoints=endpoints, clock=lambda: self._now)
         return AsyncClient(transport=ASGITransport(app=app), base_url="http://spanhouse")
 

@@ -334,11 +334,6 @@ class Collector:
             "quarantined": _total(self._metrics.quarantined_requests),
         }
 
-    # Deprecated names.
-    asked = track_query
-    leave = drain
-    take_own = accept_own_telemetry
-
     def _run_pipelines(self) -> list[asyncio.Task[None]]:
         retries = run_retries([pipeline.retries for pipeline in self._pipelines], self._stopping)
         return [*map(Pipeline.run, self._pipelines), start_task(retries, "quarantine retries")]

@@ -1,7 +1,7 @@
 """Matching of calling spans with called spans, to find the edges of the service map (docs/adr/0007)."""
 
 from collections import Counter
-from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping, Sequence
+from collections.abc import AsyncGenerator, Callable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, aclosing, nullcontext
 from dataclasses import dataclass, field, replace
 from itertools import groupby
@@ -166,14 +166,12 @@ class Matching:
         *,
         by_minute: bool = True,
         renamed: Callable[[MatchedCalls], MatchedCalls] | None = None,
-        on_calls: Callable[[MatchedCalls], Awaitable[None]] | None = None,
     ) -> MatchedEdges:
         """Compute the service map edges of some minutes from their spans.
 
         minutes: start of each minute in unix seconds, in ascending order, at least one.
         by_minute: whether each edge has a row for each minute, instead of one row in total.
         renamed: function that changes the calls before they are added up, for example the names of clients and servers.
-        on_calls: function that gets each part of the changed calls too. Deprecated: use `calls` instead.
         """
         tables, waiting, depends_on_time = [], 0, False
         native_spans: Counter[int] = Counter()
@@ -182,8 +180,6 @@ class Matching:
             async for part in parts:
                 if renamed:
                     part = await to_thread.run_sync(renamed, part)
-                if on_calls:
-                    await on_calls(part)
                 edges = await EdgeTable.build(part.calls, part.names)
                 tables.append(edges if by_minute else await to_thread.run_sync(edges.merge, *ROW_KEY))
                 waiting += part.waiting

@@ -1,8 +1,5 @@
 """The ClickHouse database of Spanhouse: schema, migrations, and one interface for an embedded engine and a server."""
 
-from importlib import import_module
-from typing import Any
-
 from spanhouse_storage.config import EmbeddedConfig, QueryLimits, Retention, ServerConfig, StoreConfig
 from spanhouse_storage.data_dir import DataDirectory
 from spanhouse_storage.engine import LOGS, METRICS, TRACES, Signal
@@ -31,9 +28,6 @@ __all__ = [
     "DataDirectoryBusy",
     "DataRefused",
     "EmbeddedConfig",
-    "MatchedCalls",
-    "MatchedEdges",
-    "Matching",
     "Migration",
     "QueryCancelled",
     "QueryLimits",
@@ -53,15 +47,7 @@ __all__ = [
     "StoreUnavailable",
     "apply_retention",
     "check_schema",
-    "edges_sql",
     "known_migrations",
     "migrate",
     "open_store",
 ]
-
-
-def __getattr__(name: str) -> Any:
-    """Import a name that moved to the package spanhouse_calls. Deprecated: import it from there."""
-    if name in ("MatchedCalls", "MatchedEdges", "Matching", "edges_sql"):
-        return getattr(import_module("spanhouse_calls"), name)
-    raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

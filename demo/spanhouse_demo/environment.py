@@ -37,7 +37,7 @@ def service_environment(instance: Instance, directory: RunDirectory, options: De
         environment[JOURNEYS_VARIABLE] = str(options.journeys)
     if SLOW_CODE in options.faults and service.name == SLOW_CODE.service:
         # As with `spanhouse-run --profile`. An installed package would otherwise count as a library.
-        environment |= {"SPANHOUSE_OTEL_PROFILE_AFTER": "100ms", "SPANHOUSE_OTEL_PROFILE_PACKAGES": "spanhouse_demo"}
+        environment |= {"SPANHOUSE_OTEL_PROFILE_AFTER": "100ms", "SPANHOUSE_OTEL_PACKAGES": "spanhouse_demo"}
     return environment
 
 

@@ -128,7 +128,6 @@ class Settings:
     profile_after: float = _option(
         "0", DURATION, "Sample the stacks of spans that run longer than this. `0` is off; `--profile` sets `100ms`."
     )
-    profile_packages: tuple[str, ...] = _option("", LIST, "Deprecated name of `SPANHOUSE_OTEL_PACKAGES`.")
     packages: tuple[str, ...] = _option(
         "", LIST, "Import names of installed packages that count as the program's own code, for jobs and stacks."
     )
@@ -136,10 +135,6 @@ class Settings:
         "auto", SWITCH, "Trace the functions that any library calls as jobs. `auto` does so for the tested workers."
     )
     peer_trust: str = _option("link", TRUST, "How to use the trace context of unknown peers.")
-
-    @property
-    def own_packages(self) -> tuple[str, ...]:
-        return self.packages + self.profile_packages
 
     @classmethod
     def read(cls, environment: Mapping[str, str]) -> Settings:

@@ -5,19 +5,15 @@ from spanhouse_client.expectations import expect_edge, expect_latency, expect_tr
 from spanhouse_client.temporary import TemporarySpanhouse, temporary_spanhouse
 from spanhouse_client.trace import Span, Trace
 
-Started, started = TemporarySpanhouse, temporary_spanhouse  # deprecated names
-
 __all__ = [
     "ApiError",
     "Rows",
     "Span",
     "Spanhouse",
-    "Started",
     "TemporarySpanhouse",
     "Trace",
     "expect_edge",
     "expect_latency",
     "expect_trace",
-    "started",
     "temporary_spanhouse",
 ]

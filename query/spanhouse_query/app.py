@@ -1,8 +1,7 @@
 """The features of the query service, and the Starlette application that serves operations."""
 
 import time
-from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import replace
+from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from typing import Any
 
@@ -80,7 +79,7 @@ def create_app(
     metrics: QueryMetrics | None = None,
     stops_within: StopsWithin = runs_on,
     count_inserts: CountInserts | None = None,
-    more_endpoints: Mapping[type[EndpointAdapter], Sequence[Endpoint]] | None = None,
+    more_endpoints: Iterable[Endpoint] = (),
     alerts: AlertsSource | None = None,
     access: AccessControl | None = None,
     clock: Callable[[], int] = time.time_ns,
@@ -93,19 +92,14 @@ def create_app(
     stops_within: function that waits for some seconds and returns whether the process is stopping. Open event streams
         end then.
     count_inserts: function that counts inserts, if only this process inserts. Streams then query only after these.
-    more_endpoints: endpoints of other packages, by their adapter. They replace those with the same path and method.
+    more_endpoints: endpoints of other packages.
     alerts: the state of alerting, for /api/v1/status and /api/v1/stream.
     access: the access control of the process. By default everybody can read, and local requests can write.
     clock: function that returns the time of a request in Unix nanoseconds.
     """
     operations = Operations(store, settings, access or AccessControl(store, AccessConfig(), registry), clock=clock)
-    endpoints = [
-        replace(endpoint, adapter=endpoint.adapter or adapter, replaces=True)
-        for adapter, adapted_endpoints in (more_endpoints or {}).items()
-        for endpoint in adapted_endpoints
-    ]
     process = status.Process(registry, ingest, alerts)
-    return assemble_app(operations, process, endpoints, metrics, stops_within, count_inserts)
+    return assemble_app(operations, process, more_endpoints, metrics, stops_within, count_inserts)
 
 
 def assemble_app(

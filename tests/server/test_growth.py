@@ -18,7 +18,6 @@ from spanhouse_collector.metric_rollup.rollup import MetricRollup
 from spanhouse_monitors.leader import Leader
 from spanhouse_monitors.monitors import Monitors
 from spanhouse_query import QueryConfig
-from spanhouse_query.http_api.adapter import EndpointAdapter
 from spanhouse_query.important_traces.archiver import Archiver
 from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 
@@ -89,7 +88,7 @@ def measure(store, folder, add_history, clock, rows_read):
     clock.now = NOW
     use_small_granules(store)
     monitors = Monitors(store, QueryConfig(), None, is_only_process=True)
-    endpoints = {EndpointAdapter: monitors.endpoints(lambda: None)}
+    endpoints = monitors.endpoints(lambda: None)
     with running_service(store, folder, more_endpoints=endpoints) as service, using_clock(clock):
         call = service.client.portal.call
         work = {name: partial(call, step) for name, step in call(create_jobs, store, monitors).items()}

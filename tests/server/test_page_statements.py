@@ -6,7 +6,6 @@ from collections import Counter
 import pytest
 from spanhouse_monitors.monitors import Monitors
 from spanhouse_query import QueryConfig
-from spanhouse_query.http_api.adapter import EndpointAdapter
 from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 
 from tests.query.edge_rollup import roll_up
@@ -31,7 +30,7 @@ SHARED_STATEMENTS = ("FROM edge_progress", "FROM database_names", "AS sidecar_da
 def test_pages_need_few_statements_and_requests_repeat_none(store, tmp_path, monkeypatch):
     monkeypatch.setattr(time, "time_ns", lambda: NOW)
     monitors = Monitors(store, QueryConfig(), None, is_only_process=True)
-    endpoints = {EndpointAdapter: monitors.endpoints(lambda: None)}
+    endpoints = monitors.endpoints(lambda: None)
     with running_service(store, tmp_path, more_endpoints=endpoints) as service:
         send_traffic(service, NOW - 4 * MINUTE_NS)
         roll_up(service)

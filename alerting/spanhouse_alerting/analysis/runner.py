@@ -12,12 +12,10 @@ from spanhouse_runtime.clock_steps import CLOCK_TOLERANCE_MS
 from spanhouse_runtime.units import HOUR_MS, MINUTE_MS
 
 from spanhouse_alerting.analysis.base import DELAY, STEP, Analysis, Result, latest_step
-from spanhouse_alerting.analysis.baseline import Baseline, BaselineModel
-from spanhouse_alerting.analysis.capacity import Capacity
+from spanhouse_alerting.analysis.baseline import BaselineModel
 from spanhouse_alerting.analysis.count import Count, CountTotals
 from spanhouse_alerting.analysis.custom import installed_analyses
 from spanhouse_alerting.analysis.insight import Finding, Insight
-from spanhouse_alerting.analysis.slo import Slo
 from spanhouse_alerting.evaluation.recording import store_series
 from spanhouse_alerting.record import Record
 from spanhouse_alerting.state import TenantState
@@ -55,12 +53,8 @@ RECORD_TYPES: tuple[type[Record], ...] = (Insight, Progress, BaselineModel, Coun
 
 async def run_analyses(
     queries: TenantQueries,
-    analyses: Sequence[Analysis] = (),
+    analyses: Sequence[Analysis],
     *,
-    slos: Sequence[Slo] = (),
-    baselines: Sequence[Baseline] = (),
-    capacities: Sequence[Capacity] = (),
-    counts: Sequence[Count] = (),
     state: TenantState,
     now: int,
     catch_up: Callable[[], Awaitable[object]] | None = None,
@@ -72,9 +66,8 @@ async def run_analyses(
     `max_seconds`, it gets an insight with the category `failure` until it succeeds.
 
     catch_up: waits until received data is stored. It is called only if something is due.
-    slos, baselines, capacities, counts: deprecated; add them to `analyses`.
     """
-    analyses = [*analyses, *counts, *slos, *baselines, *capacities, *installed_analyses()]
+    analyses = [*analyses, *installed_analyses()]
     due_times = {analysis.id: (_due_at(analysis, state, now), analysis) for analysis in analyses}
     due = sorted((pair for pair in due_times.values() if pair[0] <= now), key=lambda pair: pair[0])
     records: list[Record] = []

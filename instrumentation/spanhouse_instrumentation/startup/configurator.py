@@ -96,5 +96,5 @@ def _start_profiling(settings: Settings) -> Resource:
         return Resource.get_empty()
     from spanhouse_instrumentation.profiling.sampler import StackSampler
 
-    StackSampler(settings.profile_after, settings.own_packages).install()
+    StackSampler(settings.profile_after, settings.packages).install()
     return Resource({"spanhouse.profile.after_ms": round(settings.profile_after * 1000)})

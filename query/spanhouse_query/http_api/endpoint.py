@@ -4,7 +4,6 @@ import inspect
 import re
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import KW_ONLY, dataclass, field, replace
-from importlib import import_module
 from typing import TYPE_CHECKING, Any, cast, get_args, get_origin
 
 from pydantic import BaseModel, ValidationError
@@ -126,7 +125,6 @@ class Endpoint:
     expires: the data whose retention limits the answer. If the request begins earlier, the response says so. None
         leaves this to the handler.
     replaces: whether it may replace a registered endpoint with the same method and path.
-    methods: deprecated. They apply if `method_and_path` is a complete path without methods.
     """
 
     method_and_path: str
@@ -148,15 +146,14 @@ class Endpoint:
     expires: DataKind | None = "days"
     replaces: bool = False
     dependencies: tuple[object, ...] = ()
-    methods: tuple[str, ...] = ("GET",)
+    methods: tuple[str, ...] = field(init=False)
     path: str = field(init=False)
     pattern: str = field(init=False)
     parameters: type[Parameters] = field(init=False)
 
     def __post_init__(self) -> None:
-        methods, _, self.path = self.method_and_path.rpartition(" ")
-        if methods:
-            self.methods, self.path = tuple(methods.split(",")), self.prefix + self.path
+        methods, path = self.method_and_path.split(" ")
+        self.methods, self.path = tuple(methods.split(",")), self.prefix + path
         self.pattern = re.sub(r"{.*?}", "{}", self.path)
         if not isinstance(self.permission, Action | Audience):
             raise TypeError(f"the endpoint {self.path} needs a permission")
@@ -233,12 +230,3 @@ class Endpoint:
 def bind(endpoints: Iterable[Endpoint], *dependencies: object) -> list[Endpoint]:
     """Return copies of the endpoints whose handlers receive `dependencies` as their first arguments."""
     return [replace(endpoint, dependencies=dependencies) for endpoint in endpoints]
-
-
-if not TYPE_CHECKING:
-
-    def __getattr__(name: str) -> Any:
-        """Provide the adapter for `create_app(more_endpoints=…)`. Deprecated: import it from `adapter`."""
-        if name == "EndpointAdapter":
-            return import_module("spanhouse_query.http_api.adapter").EndpointAdapter
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

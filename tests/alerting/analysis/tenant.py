@@ -34,9 +34,9 @@ class Tenant:
         samples = [(labels, end - age * step, float(value)) for age, value in enumerate(reversed(values))]
         await store_series(self.queries.store, self.queries.tenant, samples)
 
-    async def analyse(self, now=NOW, *, commits=True, **arguments):
+    async def analyse(self, now=NOW, *, analyses=(), commits=True, **arguments):
         """Run the analyses that are due. The next run gets only what a new leader would read from the store."""
-        records = await run_analyses(self.queries, state=self.state, now=now, **arguments)
+        records = await run_analyses(self.queries, analyses, state=self.state, now=now, **arguments)
         if commits:
             self.state.apply(_ADAPTERS[type(one)].validate_json(_ADAPTERS[type(one)].dump_json(one)) for one in records)
             self.state.remove_expired(now)

@@ -47,7 +47,7 @@ async def test_failed_and_slow_requests_burn_budget(tenant):
     tenant.add_spans({SERVICE: [*spans, call], "other": requests(5, error=True)})
 
     alerts = await tenant.firing_alerts(slo, END)
-    await tenant.analyse(slos=[slo])
+    await tenant.analyse(analyses=[slo])
     budget = await read_budget(tenant.queries, slo, NOW)
 
     assert {(alert.severity, alert.labels["service"]) for alert in alerts} == {
@@ -98,7 +98,7 @@ async def test_baseline_learns_for_four_weeks_and_then_reports_drop(tenant):
     await tenant.add_series({"__name__": "orders", "shop": "old"}, values)
     await tenant.add_series({"__name__": "orders", "shop": "new"}, values[-100:])
 
-    await tenant.analyse(baselines=[baseline])
+    await tenant.analyse(analyses=[baseline])
     (alert,) = await tenant.firing_alerts(baseline, END + MINUTE_MS)
 
     assert (alert.labels["shop"], alert.annotations["summary"]) == ("old", "orders is lower than usual")
@@ -108,7 +108,7 @@ async def test_baseline_learns_for_four_weeks_and_then_reports_drop(tenant):
 
     for shop in ("old", "new"):
         await tenant.add_series({"__name__": "orders", "shop": shop}, [100], end=END + STEP)
-    records = await tenant.analyse(NOW + STEP, baselines=[baseline])
+    records = await tenant.analyse(NOW + STEP, analyses=[baseline])
 
     assert BaselineModel not in map(type, records)
     assert await tenant.firing_alerts(baseline, END + STEP + MINUTE_MS) == tenant.summaries("anomaly") == []
@@ -118,7 +118,7 @@ async def test_baseline_learns_for_four_weeks_and_then_reports_drop(tenant):
 async def test_baseline_reports_retention_that_is_too_short(tenant):
     tenant.queries = replace(tenant.queries, config=QueryConfig(retention=Retention(minutes=14 * 86_400)))
 
-    await tenant.analyse(baselines=[Baseline(name="orders", expr="orders")])
+    await tenant.analyse(analyses=[Baseline(name="orders", expr="orders")])
 
     (summary,) = tenant.summaries("failure")
     assert "needs retention_minutes of at least 29d" in summary
@@ -142,7 +142,7 @@ async def test_capacity_alerts_for_series_that_will_reach_limit(tenant):
     for mount, values in {"/filling": filling, "/stable": [0.99] * 81, "/new": filling[-3:]}.items():
         await tenant.add_series({"__name__": "disk_ratio", "mount": mount}, values)
 
-    await tenant.analyse(capacities=[DISK])
+    await tenant.analyse(analyses=[DISK])
     (alert,) = await tenant.firing_alerts(DISK, END + MINUTE_MS)
 
     assert (alert.labels["mount"], alert.annotations["summary"]) == ("/filling", "disk will probably reach 1 in 50m")
@@ -164,7 +164,7 @@ async def test_capacity_stays_reached_after_its_last_healthy_value_has_left_the_
         await tenant.add_series({"__name__": "disk_ratio", "mount": mount}, values, end=END + later)
 
     for now in (NOW, NOW + later):
-        await tenant.analyse(now, capacities=[capacity])
+        await tenant.analyse(now, analyses=[capacity])
 
     seconds = await tenant.values("disk:seconds_to_limit", NOW + later + MINUTE_MS, "mount")
     assert seconds == {"/filled": 0, "/image": math.inf}
@@ -178,11 +178,11 @@ async def test_span_counts_once_in_minute_of_its_end(tenant):
     tenant.add_spans({"payment": [resent, sampled, *others]})
     tenant.add_spans({"payment": [resent]})
 
-    await tenant.analyse(counts=[DECLINED])
+    await tenant.analyse(analyses=[DECLINED])
     tenant.add_spans({"payment": [payment("late", END - 1)]})
-    await tenant.analyse(NOW + MINUTE_MS, counts=[DECLINED], commits=False)
+    await tenant.analyse(NOW + MINUTE_MS, analyses=[DECLINED], commits=False)
     # The next leader catches up in several runs.
-    while await tenant.analyse(NOW + 12 * MINUTE_MS, counts=[DECLINED]):
+    while await tenant.analyse(NOW + 12 * MINUTE_MS, analyses=[DECLINED]):
         pass
 
     totals = [await tenant.values("declined_total", END + n * MINUTE_MS, "payment_provider") for n in (-1, 0, 1, 12)]
@@ -199,7 +199,7 @@ async def test_count_of_logs_has_matching_records_by_minute(tenant):
     store_logs(tenant.queries.store, logs_request({"db": records}, version="7"), tenant=tenant.queries.tenant)
 
     for now in (NOW, NOW + MINUTE_MS):
-        await tenant.analyse(now, counts=[count])
+        await tenant.analyse(now, analyses=[count])
 
     totals = [
         await tenant.values('locks_total{severity="warn"}', END + n * MINUTE_MS, "service_version") for n in (0, 1)
@@ -213,7 +213,7 @@ async def test_groups_beyond_limit_are_counted_together(tenant):
     tenant.add_spans({"payment": [payment(name, end) for end, names in providers.items() for name in names]})
 
     for now in (NOW, NOW + MINUTE_MS):
-        await tenant.analyse(now, counts=[DECLINED])
+        await tenant.analyse(now, analyses=[DECLINED])
 
     assert await tenant.values("declined_total", NOW + MINUTE_MS, "payment_provider") == {"a": 2, "d": 3, None: 3}
     assert tenant.summaries("overflow") == ["declined has more than 2 groups; the others are counted together"]
@@ -227,7 +227,7 @@ async def test_count_waits_for_received_spans_only_if_it_is_due(tenant):
         calls.append(tenant.add_spans({"payment": [payment("visa", END - 1)]}))
 
     for _ in range(2):
-        await tenant.analyse(counts=[DECLINED], catch_up=catch_up)
+        await tenant.analyse(analyses=[DECLINED], catch_up=catch_up)
 
     assert (await tenant.values("declined_total", NOW), len(calls)) == ({"declined_total": 1}, 1)
 
@@ -236,11 +236,11 @@ async def test_count_waits_for_received_spans_only_if_it_is_due(tenant):
 async def test_count_without_spans_is_zero_and_runs_once_a_minute(tenant):
     count = Count(name="failures_total", q="status = error")
 
-    await tenant.analyse(counts=[count])
+    await tenant.analyse(analyses=[count])
 
     assert await tenant.values("failures_total", NOW) == {"failures_total": 0}
-    assert await tenant.analyse(NOW + MINUTE_MS - 1, counts=[count]) == []
-    assert await tenant.analyse(NOW + MINUTE_MS, counts=[count]) != []
+    assert await tenant.analyse(NOW + MINUTE_MS - 1, analyses=[count]) == []
+    assert await tenant.analyse(NOW + MINUTE_MS, analyses=[count]) != []
 
 
 @pytest.mark.slow
@@ -250,7 +250,7 @@ async def test_failure_is_insight_until_analysis_is_repaired_or_removed(tenant, 
     broken = DISK.model_copy(update={"expr": '{__name__=~"a|b"}'})
 
     for now in (NOW, NOW + STEP):
-        await tenant.analyse(now, capacities=[broken, DISK.model_copy(update={"name": "other"})])
+        await tenant.analyse(now, analyses=[broken, DISK.model_copy(update={"name": "other"})])
 
     assert tenant.summaries("failure") == [
         "capacity/disk failed: expr returns series that differ only in their metric name"
@@ -258,10 +258,10 @@ async def test_failure_is_insight_until_analysis_is_repaired_or_removed(tenant, 
     assert tenant.summaries("no data") == ["other has no series"]
     assert caplog.text.count("capacity/disk failed") == 1
 
-    await tenant.analyse(NOW + STEP, capacities=[DISK])
+    await tenant.analyse(NOW + STEP, analyses=[DISK])
 
     assert [insight.summary for insight in tenant.state[Insight].values()] == ["disk has no series"]
-    assert await tenant.analyse(NOW + 2 * STEP - 1, capacities=[DISK]) == []
+    assert await tenant.analyse(NOW + 2 * STEP - 1, analyses=[DISK]) == []
 
 
 PLUGINS = """

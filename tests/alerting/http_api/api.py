@@ -13,7 +13,6 @@ from spanhouse_alerting.http_api.summary import AlertingSource
 from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.service import Alerting
 from spanhouse_query import create_app
-from spanhouse_query.http_api.adapter import EndpointAdapter
 from spanhouse_query.http_api.endpoint import bind
 from spanhouse_runtime.units import unix_milliseconds
 from starlette.testclient import TestClient
@@ -129,7 +128,7 @@ def create_alerting(store, folder, *, settings="", hook_port=1, clock=unix_milli
     options = AlertingOptions(configuration=SharedConfiguration(folder / "alerting.yaml"), clock=clock)
     registry = CollectorRegistry()
     alerting = Alerting(store, options, registry)
-    endpoints, source = {EndpointAdapter: bind(ENDPOINTS, alerting)}, AlertingSource(alerting)
+    endpoints, source = bind(ENDPOINTS, alerting), AlertingSource(alerting)
     return alerting, create_app(store, registry=registry, more_endpoints=endpoints, alerts=source)
 
 

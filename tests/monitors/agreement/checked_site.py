@@ -13,7 +13,6 @@ from spanhouse_monitors.checks.catalogue import Catalogue
 from spanhouse_monitors.nodes.registry import Registry
 from spanhouse_monitors.service_health import http_api as health_api
 from spanhouse_query import create_app
-from spanhouse_query.http_api.adapter import EndpointAdapter
 from spanhouse_query.http_api.endpoint import bind
 from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_storage import Store
@@ -125,7 +124,7 @@ class Api:
         options = {"clock": lambda: self.site.now}
         endpoints = bind(agreement_api.ENDPOINTS, agreement_api.ChecksApi(self, lambda: self.primary, **options))
         endpoints += bind(health_api.ENDPOINTS, health_api.HealthApi(self, **options))
-        app = create_app(store, registry=CollectorRegistry(), more_endpoints={EndpointAdapter: endpoints})
+        app = create_app(store, registry=CollectorRegistry(), more_endpoints=endpoints)
         self.client = TestClient(app, "http://localhost:8080", client=("127.0.0.1", 50000))
         self.document = strict(self.client.get("/openapi.json").json())
 

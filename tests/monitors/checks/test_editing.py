@@ -6,7 +6,6 @@ from prometheus_client import CollectorRegistry
 from spanhouse_monitors.checks.catalogue import Catalogue
 from spanhouse_monitors.checks.http_api import ENDPOINTS
 from spanhouse_query import create_app
-from spanhouse_query.http_api.adapter import EndpointAdapter
 from spanhouse_query.http_api.endpoint import bind
 from starlette.testclient import TestClient
 
@@ -47,7 +46,7 @@ def file_api(shared_store, tmp_path_factory):
     path = tmp_path_factory.mktemp("editing") / "checks.yaml"
     path.write_text(FILE)
     catalogue = Catalogue(shared_store, path, is_only_process=True)
-    endpoints = {EndpointAdapter: bind(ENDPOINTS, catalogue)}
+    endpoints = bind(ENDPOINTS, catalogue)
     app = create_app(shared_store, registry=CollectorRegistry(), more_endpoints=endpoints)
     with TestClient(app, "http://localhost:8080", client=("127.0.0.1", 50000)) as client:
         yield Api(catalogue, client)

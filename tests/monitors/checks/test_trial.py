@@ -3,7 +3,6 @@ from prometheus_client import CollectorRegistry
 from spanhouse_monitors.checks import http_api, trial
 from spanhouse_monitors.checks.catalogue import Catalogue
 from spanhouse_query import create_app
-from spanhouse_query.http_api.adapter import EndpointAdapter
 from spanhouse_query.http_api.endpoint import bind
 from starlette.testclient import TestClient
 
@@ -17,7 +16,7 @@ pytestmark = pytest.mark.slow
 def trials_and_api(shared_store):
     catalogue = Catalogue(shared_store, None, is_only_process=True)
     trials = trial.Trials(catalogue)
-    endpoints = {EndpointAdapter: [*bind(http_api.ENDPOINTS, catalogue), *bind(trial.ENDPOINTS, trials)]}
+    endpoints = [*bind(http_api.ENDPOINTS, catalogue), *bind(trial.ENDPOINTS, trials)]
     app = create_app(shared_store, registry=CollectorRegistry(), more_endpoints=endpoints)
     with TestClient(app, "http://localhost:8080", client=("127.0.0.1", 50000)) as client:
         yield trials, Api(catalogue, client)

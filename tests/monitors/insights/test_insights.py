@@ -14,7 +14,6 @@ from spanhouse_monitors.insights import search
 from spanhouse_monitors.insights.http_api import ENDPOINTS
 from spanhouse_monitors.nodes.node import Node
 from spanhouse_query import create_app
-from spanhouse_query.http_api.adapter import EndpointAdapter
 from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_runtime.units import DAY_MS, HOUR_MS
 from starlette.testclient import TestClient
@@ -38,7 +37,7 @@ def shared_store(open_shared_store):
 
 @pytest.fixture(scope="module")
 def read(shared_store):
-    app = create_app(shared_store, registry=CollectorRegistry(), more_endpoints={EndpointAdapter: ENDPOINTS})
+    app = create_app(shared_store, registry=CollectorRegistry(), more_endpoints=ENDPOINTS)
     with TestClient(app, "http://localhost") as client:
 
         def read(tenant, at=END):

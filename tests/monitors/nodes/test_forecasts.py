@@ -14,7 +14,6 @@ from spanhouse_monitors.leader import Leader
 from spanhouse_monitors.monitors import Monitors
 from spanhouse_monitors.nodes.http_api import ENDPOINTS
 from spanhouse_query import QueryConfig, create_app
-from spanhouse_query.http_api.adapter import EndpointAdapter
 from spanhouse_query.http_api.endpoint import bind
 from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_query.metrics.series import Steps
@@ -72,7 +71,7 @@ def test_rule_names_what_will_be_full(network, name, host, summary):
 
 
 def test_nodes_have_their_forecasts(network):
-    endpoints = {EndpointAdapter: bind(ENDPOINTS, network.nodes)}
+    endpoints = bind(ENDPOINTS, network.nodes)
     app = create_app(network.store, registry=CollectorRegistry(), more_endpoints=endpoints, clock=lambda: NOON * 10**6)
     with TestClient(app, "http://localhost", headers={"X-Scope-OrgID": network.tenant}) as client:
 

@@ -8,7 +8,6 @@ from spanhouse_monitors.checks.checks_file import Peers
 from spanhouse_monitors.nodes.agent import Agent
 from spanhouse_monitors.nodes.http_api import ENDPOINTS
 from spanhouse_query import create_app
-from spanhouse_query.http_api.adapter import EndpointAdapter
 from spanhouse_query.http_api.endpoint import bind
 from starlette.testclient import TestClient
 
@@ -244,7 +243,7 @@ def test_removed_node_has_no_condition_until_it_reports_again(network, client):
 
 @pytest.fixture
 def client(network):
-    endpoints = {EndpointAdapter: bind(ENDPOINTS, network.nodes)}
+    endpoints = bind(ENDPOINTS, network.nodes)
     app = create_app(network.store, registry=CollectorRegistry(), more_endpoints=endpoints, clock=lambda: NOON * 10**6)
     with TestClient(
         app, "http://localhost", headers={"X-Scope-OrgID": network.tenant}, client=("127.0.0.1", 1)

@@ -11,7 +11,6 @@ from spanhouse_monitors.nodes.node import Node, Watcher
 from spanhouse_monitors.nodes.nodes import Nodes
 from spanhouse_monitors.nodes.registry import Registry
 from spanhouse_query import create_app
-from spanhouse_query.http_api.adapter import EndpointAdapter
 from spanhouse_query.http_api.endpoint import bind
 from spanhouse_query.http_api.tenant_queries import TenantQueries
 from starlette.testclient import TestClient
@@ -135,7 +134,7 @@ def test_endpoint_responds_without_data_and_rejects_other_levels(region):
     app = create_app(
         region.store,
         registry=CollectorRegistry(),
-        more_endpoints={EndpointAdapter: bind(ENDPOINTS, *local_parts(region))},
+        more_endpoints=bind(ENDPOINTS, *local_parts(region)),
     )
     with TestClient(app, "http://localhost", headers={"X-Scope-OrgID": region.tenant}) as client:
         fleet = client.get("/api/v1/fleet").json()

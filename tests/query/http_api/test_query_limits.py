@@ -10,7 +10,6 @@ from prometheus_client import CollectorRegistry
 from pydantic import BaseModel
 from spanhouse_access.roles import Action
 from spanhouse_query import create_app
-from spanhouse_query.http_api.adapter import EndpointAdapter
 from spanhouse_query.http_api.endpoint import Endpoint
 from spanhouse_query.http_api.parameters import NoParameters
 from spanhouse_query.http_api.problems import store_problem
@@ -65,7 +64,7 @@ def registry():
 @pytest.fixture
 def url(store, registry):
     """Serve the application with an additional slow and a large query, and return the URL."""
-    endpoints = {EndpointAdapter: [query_endpoint("slow", SLOW), query_endpoint("large", LARGE)]}
+    endpoints = [query_endpoint("slow", SLOW), query_endpoint("large", LARGE)]
     app = create_app(store, registry=registry, more_endpoints=endpoints)
     with serving(uvicorn.Config(app, port=0, log_level="error")) as url:
         yield url

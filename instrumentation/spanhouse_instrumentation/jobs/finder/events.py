@@ -120,6 +120,6 @@ def _start_finder() -> Finder | None:
     if tool is None:
         warn_once("jobs are not found, because other tools use all of sys.monitoring")
         return None
-    finder = Finder(tool, Callers(Settings.read(os.environ).own_packages))
+    finder = Finder(tool, Callers(Settings.read(os.environ).packages))
     finder.start()
     return finder
