@@ -52,7 +52,7 @@ INCIDENT_LABEL = "spanhouse_incident"
 BUILTIN = "builtin"
 """The first part of the keys of built-in groups."""
 SERIES_LABELS = ("environment", "request")
-"""The labels by which built-in rules divide the requests and calls of a service since version 0.5.0."""
+"""The labels by which built-in rules divide the requests and calls of a service."""
 AUTOMATIC_LABELS = ("team", *SERIES_LABELS)
 
 

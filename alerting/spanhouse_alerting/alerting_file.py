@@ -8,7 +8,7 @@ from pydantic import AfterValidator, Field, SecretStr, ValidationInfo, model_val
 from spanhouse_runtime.config_file import Duration, Problem, Section, reject
 from spanhouse_storage.tenant import tenant_of
 
-from spanhouse_alerting.alert import AUTOMATIC_LABELS, Severity
+from spanhouse_alerting.alert import Severity
 from spanhouse_alerting.analysis import Baseline, Capacity, Count, Slo
 from spanhouse_alerting.routing.alertmanager_file import AlertmanagerFile
 from spanhouse_alerting.routing.policies import Escalation, Maintenance
@@ -82,7 +82,6 @@ class TenantSection(Section):
     alertmanagers: tuple[Url, ...] = ()
     fallback: str = ""
     notification_timeout: Duration = 0
-    notify_each_change: bool = False
     heartbeat: Heartbeat | None = None
     maintenance: tuple[Maintenance, ...] = ()
     escalations: tuple[Escalation, ...] = ()
@@ -98,7 +97,6 @@ class TenantSection(Section):
     query_offset: Duration = 10_000
     severities: dict[str, Severity] = Field(default_factory=dict)
     external_labels: dict[str, str] = Field(default_factory=dict)
-    routing_checked: bool = False
 
     @model_validator(mode="before")
     @classmethod
@@ -119,9 +117,7 @@ class TenantSection(Section):
     def create_router(
         self, file: AlertmanagerFile, subscriptions: Mapping[str, Severity | None] | None = None
     ) -> Router:
-        return Router(
-            file, self.maintenance, self.escalations, subscriptions, notify_each_change=self.notify_each_change
-        )
+        return Router(file, self.maintenance, self.escalations, subscriptions)
 
     def undefined_names(self, file: AlertmanagerFile) -> Iterator[Problem]:
         """Yield the references to receivers and time intervals that `config_file` lacks."""
@@ -134,20 +130,6 @@ class TenantSection(Section):
             for name in window.time_intervals:
                 if name not in file.intervals_by_name:
                     yield ("maintenance", index, "time_intervals"), f"config_file has no time interval {name!r}"
-
-    def find_label_warnings(self, file: AlertmanagerFile) -> Iterator[str]:
-        """Yield a warning if automatic labels can keep alerts from a receiver that got them before version 0.5.0."""
-        conditions = [route.all_matchers for _, route in file.route.walk()]
-        conditions += [(*rule.source, *rule.target) for rule in file.inhibit_rules]
-        conditions += [policy.matchers for policy in self.maintenance]
-        conditions += [policy.matchers for policy in self.escalations]
-        matchers = [str(matcher) for own in conditions for matcher in own if matcher.name in AUTOMATIC_LABELS]
-        places = ["the routes of your Alertmanagers"] if self.alertmanagers else list(dict.fromkeys(matchers))
-        if places and not self.routing_checked:
-            yield (
-                "since version 0.5.0, alerts have the team and environment of their service, so they may reach other "
-                f"receivers; check {', '.join(places)}, and then set routing_checked: true in the alerting file"
-            )
 
     @property
     def analyses(self) -> tuple[Slo | Baseline | Capacity | Count, ...]:
@@ -178,7 +160,6 @@ class AlertingFile(TenantSection):
     def sections(self) -> dict[str, TenantSection]:
         """The settings by tenant. Alerts about Spanhouse itself go to the receivers of `default`, unless it has own."""
         routing = ("config_file", "alertmanagers", "fallback", "maintenance", "escalations", "external_labels")
-        notifying = ("notification_timeout", "notify_each_change")
-        shared = (*routing, *notifying, "builtin_rules", "disabled_rules", "routing_checked")
+        shared = (*routing, "notification_timeout", "builtin_rules", "disabled_rules")
         own = TenantSection.model_construct(**{key: getattr(self, key) for key in shared})
         return {"default": self, OWN_TENANT: own, **self.tenants}

@@ -54,7 +54,6 @@ class FileContents:
     routing: dict[Path, AlertmanagerFile] = field(default_factory=dict)
     settings: dict[Path, TenantSection] = field(default_factory=dict)
     warnings: list[str] = field(default_factory=list)
-    label_warnings: list[str] = field(default_factory=list)
     other_tenants: list[FileContents] = field(default_factory=list)
 
     def read(self, path: Path, tenant: str = "default") -> None:
@@ -76,7 +75,6 @@ class FileContents:
     def _add_tenant(self, path: Path, config: TenantConfig) -> None:
         self.settings[path] = config.settings
         self.warnings += [f"{path}: {warning}" for warning in config.warnings]
-        self.label_warnings += [f"{path}: {warning}" for warning in config.label_warnings]
         sources = ("builtin;", "analysis;")
         self.groups |= {key: group for key, group in config.groups.items() if not key.startswith(sources)}
         if config.settings.config_file:
@@ -96,7 +94,6 @@ class FileContents:
 
     def find_key_warnings(self) -> Iterator[str]:
         """Yield the warnings about valid keys, such as those without an effect."""
-        yield from dict.fromkeys(warning for own in (self, *self.other_tenants) for warning in own.label_warnings)
         files = {path: file for own in (self, *self.other_tenants) for path, file in own.routing.items()}
         for path, file in files.items():
             yield from describe_problems(path, file.warnings).splitlines()

@@ -30,7 +30,6 @@ class TenantConfig:
     """Everything that the files say about one tenant. groups: by `SOURCE;NAME`.
 
     warnings: probable mistakes. key_warnings: about valid keys of `config_file`, such as those without an effect.
-    label_warnings: about routing that automatic labels may have changed.
     """
 
     settings: TenantSection
@@ -41,7 +40,6 @@ class TenantConfig:
     destinations: Destinations
     warnings: tuple[str, ...] = ()
     key_warnings: tuple[str, ...] = ()
-    label_warnings: tuple[str, ...] = ()
 
 
 class Configuration(ReloadableFile):
@@ -119,8 +117,7 @@ class Configuration(ReloadableFile):
         )
         groups = self._load_groups(section, tenant)
         key_warnings = tuple(describe_problems(section.config_file, file.warnings).splitlines())
-        config = TenantConfig(section, groups, evaluation, file, router, destinations, key_warnings=key_warnings)
-        return replace(config, label_warnings=tuple(section.find_label_warnings(file)))
+        return TenantConfig(section, groups, evaluation, file, router, destinations, key_warnings=key_warnings)
 
     def _load_groups(self, section: TenantSection, tenant: str) -> dict[str, RuleGroup]:
         groups = _enabled_builtin_groups(section)

@@ -345,7 +345,6 @@ class Alerting:
     def _log_new_warnings(self) -> None:
         configs = self._configuration.tenants.values()
         warnings = {warning for config in configs for warning in (*config.warnings, *config.key_warnings)}
-        warnings |= {warning for config in configs for warning in config.label_warnings}
         for warning in sorted(warnings - self._logged_warnings):
             logger.warning("alerting_file: %s", warning)
         self._logged_warnings = warnings

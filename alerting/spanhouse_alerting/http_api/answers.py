@@ -151,8 +151,6 @@ class CauseAnswer(Answer):
     changes: list[NewVersionAnswer] = Field(description="Versions that appeared shortly before.")
     new_edges: list[NewEdgeAnswer] = Field(description="Edges that appeared shortly before.")
     determined: Time | None = Field(validation_alias="determined_at", description="Null if an older version did so.")
-    outdated: bool = Field(False, description="Deprecated, and always false: another origin gets its own incident.")
-    later_event: str = Field("", description="Deprecated, and always empty.")
     headline: str = Field(description="Empty, like `lines`, unless this version has found it in traces.")
     lines: list[SummaryLine] = Field(description="The parts of the summary.")
     text: str = Field(description="The strongest evidence in one sentence; empty if the basis is alerts.")

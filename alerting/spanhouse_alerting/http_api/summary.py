@@ -43,7 +43,7 @@ class AlertingSource:
             SilenceIndex.at(state, alerting.clock()).deadlines,
             [status.evaluated_at for status in alerting.group_statuses(tenant).values()],
             alerting.status(),
-            _list_warnings(alerting, tenant),
+            alerting.config(tenant).warnings,
             alerting.groups_behind(tenant),
             sorted(alerting.failing_requests(tenant)),
             _why_read_only(alerting),
@@ -117,18 +117,13 @@ def _health(alerting: Alerting, tenant: str) -> HealthAnswer:
             if name not in deleted
         ],
         configuration_error=status.configuration_error and _visible_error(status.configuration_error, tenant),
-        configuration_warnings=_list_warnings(alerting, tenant),
+        configuration_warnings=list(alerting.config(tenant).warnings),
         store_error=status.store_error,
         leader=status.leader,
         is_leader=status.is_leader,
         files_differ=status.files_differ,
         groups_behind=alerting.groups_behind(tenant),
     )
-
-
-def _list_warnings(alerting: Alerting, tenant: str) -> list[str]:
-    config = alerting.config(tenant)
-    return [*config.warnings, *config.label_warnings]
 
 
 def _visible_error(error: str, tenant: str) -> str:

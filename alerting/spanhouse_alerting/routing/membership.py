@@ -151,7 +151,7 @@ class Membership:
                 is_acknowledged=is_acknowledged,
                 is_urgent=was_silenced and is_firing and not is_being_handled,
                 withdrawals=announcement.withdrawals if is_firing else 0,
-                reports_incident=self._router.follows_incidents(node) and not self._router.notify_each_change,
+                reports_incident=self._router.follows_incidents(node),
                 successor=None,
             )
             if group.id in announcement.left and (successor := _find_successor(group, current)):

@@ -72,7 +72,6 @@ class Router:
     """The routing configuration of a tenant. The file must define the names that the policies use.
 
     subscriptions: receivers without a route. They get the alerts that name them, and all from their severity on.
-    notify_each_change: whether routes that group by incident also report each alert that begins or ends.
     """
 
     def __init__(
@@ -81,13 +80,10 @@ class Router:
         maintenance: Sequence[Maintenance] = (),
         escalations: Sequence[Escalation] = (),
         subscriptions: Mapping[str, Severity | None] | None = None,
-        *,
-        notify_each_change: bool = False,
     ) -> None:
         intervals = file.intervals_by_name
         self.file = file
         self.subscriptions = subscriptions or {}
-        self.notify_each_change = notify_each_change
         self._forwarding = {receiver.name for receiver in file.receivers if receiver.alertmanager_configs}
         self._root = build_tree(file)
         self._subscription_nodes = {name: subscription_node(name, self._root) for name in self.subscriptions}

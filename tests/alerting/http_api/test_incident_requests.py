@@ -105,9 +105,8 @@ def test_cause_is_served_with_its_time_and_evidence(api):
     (incident,) = api.get("/api/v1/incidents")["incidents"]
 
     answer = incident["cause"]
-    assert (answer["verdict"], answer["outdated"], answer["determined"]) == ("likely", False, nanoseconds(MINUTE))
+    assert (answer["verdict"], answer["determined"]) == ("likely", nanoseconds(MINUTE))
     assert answer["summary"] == "Likely cause: web. web takes 5 ms longer."
-    assert answer["later_event"] == ""
     assert answer["evidence"][0]["z"] == 9
     times = {"baseline_from": 1, "baseline_to": 2, "from": 3, "to": 4}
     assert answer["comparison"] == {name: nanoseconds(at) for name, at in times.items()} | {"service": ["web"]}

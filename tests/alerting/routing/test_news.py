@@ -60,10 +60,8 @@ def test_outage_sends_one_message_and_its_resolution(label):
     assert play_outage(Outages(f"{{group_by: [{label}]}}")) == ["team changed +A", "team resolved -A -B -C"]
 
 
-@pytest.mark.parametrize(
-    "options", [{"notify_each_change": True}, {"receivers": FORWARDING}, {"route": "{group_by: [service]}"}]
-)
-def test_setting_forwarding_and_other_groupings_send_each_change(options):
+@pytest.mark.parametrize("options", [{"receivers": FORWARDING}, {"route": "{group_by: [service]}"}])
+def test_forwarding_and_other_groupings_send_each_change(options):
     assert play_outage(Outages(**options)) == [
         *("team changed +A", "team changed +A +B", "team changed +A +B +C"),
         *("team resolved +B +C -A", "team resolved +C -B", "team resolved -C"),
@@ -71,15 +69,14 @@ def test_setting_forwarding_and_other_groupings_send_each_change(options):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("setting", "count"), [("false", 2), ("true", 6)])
-def test_setting_applies_to_receivers_from_the_api(tmp_path, setting, count):
+def test_receiver_from_the_api_gets_only_the_changes_of_an_incident(tmp_path):
     path = tmp_path / "alerting.yaml"
-    path.write_text(f"notify_each_change: {setting}")
+    path.write_text("{}")
     settings = {"url": "http://127.0.0.1:9"}
     receiver = StoredReceiver(name="chat", type="webhook", settings=settings, min_severity="info", updated_at=0)
     timeline = Outages()
     timeline.router = add_receivers(Configuration(path).of("default"), "default", [receiver], Targets()).router
-    assert sum(text.startswith("chat") for text in play_outage(timeline)) == count
+    assert sum(text.startswith("chat") for text in play_outage(timeline)) == 2
 
 
 def test_escalation_reports_the_incident():
@@ -179,9 +176,8 @@ def test_group_of_own_alerts_reports_each_end():
     assert timeline.run("1h") == ["30s team resolved +B -A"]
 
 
-@pytest.mark.parametrize("notify_each_change", [False, True])
-def test_moved_alert_opens_its_new_incident_and_lets_the_old_one_end(notify_each_change):
-    timeline = Outages(notify_each_change=notify_each_change)
+def test_moved_alert_opens_its_new_incident_and_lets_the_old_one_end():
+    timeline = Outages()
     origin, caller = timeline.builtin("Catalog"), timeline.builtin("Proxy")
     timeline.run("10m")
     timeline.state.apply([Acknowledgement(target="i1", by="ann", at=timeline.now, until=timeline.now + 10**8)])
@@ -260,7 +256,7 @@ def test_group_of_an_earlier_version_is_not_repeated():
 @pytest.mark.parametrize("seed", range(10))
 def test_receivers_learn_each_end_and_no_false_one(seed):
     rng = random.Random(seed)
-    timeline = Outages(CRITICAL_ONLY, notify_each_change=seed % 5 == 0)
+    timeline = Outages(CRITICAL_ONLY)
     firing, incidents, open_alerts, open_groups = {}, ["i0", "i1", "i2"], {}, {}
 
     def run(duration):
@@ -284,7 +280,7 @@ def test_receivers_learn_each_end_and_no_false_one(seed):
             incidents[incidents.index(other)] = f"n{step}"
         elif action < 0.1:
             timeline.restart()
-            timeline.reload(CRITICAL_ONLY, notify_each_change=seed % 5 == 0)
+            timeline.reload(CRITICAL_ONLY)
         elif name not in firing:
             fire = timeline.builtin if index else timeline.fire
             firing[name] = fire(name, incident, severity="critical" if index % 2 else "warning")

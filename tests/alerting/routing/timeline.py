@@ -48,12 +48,11 @@ class Timeline:
         self.is_receiver_down = False
         self.reload(route, **sections)
 
-    def reload(self, route="{}", maintenance=(), escalations=(), notify_each_change=False, **sections):
+    def reload(self, route="{}", maintenance=(), escalations=(), **sections):
         self.router = Router(
             parse_file(route, **sections),
             [parse_document(text, Maintenance, "alerting.yml") for text in maintenance],
             [parse_document(text, Escalation, "alerting.yml") for text in escalations],
-            notify_each_change=notify_each_change,
         )
 
     def restart(self):

@@ -38,6 +38,12 @@ def test_single_builtin_rules_can_be_disabled(tmp_path):
     assert rule_names(Configuration(None).of("shop")) - rule_names(Configuration(path).of("shop")) == {"ServiceSlow"}
 
 
+@pytest.mark.parametrize("key", ["notify_each_change", "routing_checked"])
+def test_unknown_key_is_refused_by_its_name(tmp_path, key):
+    with pytest.raises(InvalidFile, match=f"{key}: this key is unknown"):
+        Configuration(write_files(tmp_path, URL, **{key: True}))
+
+
 def test_new_file_that_matches_a_pattern_is_loaded(tmp_path):
     configuration = Configuration(write_files(tmp_path, URL, rules=[RULE], rule_files=["more/*.yaml"]))
     digest = configuration.digest
@@ -154,23 +160,3 @@ def test_check_names_the_cause_of_a_common_mistake(tmp_path, text, message):
     (tmp_path / "file.yaml").write_text(text)
     with pytest.raises(InvalidFile, match=message):
         FileContents().read(tmp_path / "file.yaml")
-
-
-@pytest.mark.parametrize(
-    ("settings", "subject"),
-    [
-        ({"route": {"routes": [{"receiver": "backup", "match": {"team": "shop"}}]}}, 'team="shop"'),
-        ({"escalations": [{"receiver": "backup", "matchers": ["environment!=prod"]}]}, 'environment!="prod"'),
-        ({"alertmanagers": [URL]}, "your Alertmanagers"),
-    ],
-)
-def test_routing_by_team_or_environment_is_a_warning_until_it_is_checked(tmp_path, settings, subject):
-    def check(**settings):
-        contents = FileContents()
-        contents.read(write_files(tmp_path, URL, **settings))
-        assert not list(contents.find_problems())
-        return list(contents.find_key_warnings())
-
-    (warning,) = check(**settings)
-    assert subject in warning
-    assert check(**settings, routing_checked=True) == check() == []

@@ -556,10 +556,6 @@ export type CauseAnswer = {
     new_edges: NewEdgeAnswer[];
     /** Null if an older version did so. */
     determined: string | null;
-    /** Deprecated, and always false: another origin gets its own incident. */
-    outdated: boolean;
-    /** Deprecated, and always empty. */
-    later_event: string;
     /** Empty, like `lines`, unless this version has found it in traces. */
     headline: string;
     /** The parts of the summary. */
