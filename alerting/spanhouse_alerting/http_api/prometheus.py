@@ -22,7 +22,6 @@ _NEVER = "0001-01-01T00:00:00Z"
 
 class PrometheusRulesParameters(Parameters):
     unsupported = ("match[]",)
-    lenient = ("group_limit", "group_next_token")
     type: Literal["", "alert", "record"] = ""
     rule_names: list[str] = Field([], alias="rule_name[]")
     group_names: list[str] = Field([], alias="rule_group[]")

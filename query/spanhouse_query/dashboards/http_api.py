@@ -145,7 +145,7 @@ async def delete_dashboard(dashboards: Dashboards, context: RequestContext, para
 async def export_dashboard(dashboards: Dashboards, context: RequestContext, parameters: ExportParameters) -> Response:
     dashboard = (await get_dashboard(dashboards, context, parameters)).dashboard
     headers = {"Content-Disposition": "attachment"}
-    return Response(f"{dashboard.to_json(indent=2)}\n", headers=headers, media_type="application/json")
+    return Response(f"{dashboard.model_dump_json(indent=2)}\n", headers=headers, media_type="application/json")
 
 
 async def import_dashboard(
@@ -169,10 +169,11 @@ def _read_file(file: dict[str, Any]) -> tuple[Dashboard, list[str]]:
 
 def _serialize(dashboard: Dashboard) -> str:
     """Return the JSON to store. Raises Problem (413) if it could not be sent again after an edit."""
-    if (size := len(dashboard.model_dump_json().encode())) > MAX_BODY:
+    content = dashboard.model_dump_json()
+    if (size := len(content.encode())) > MAX_BODY:
         detail = f"with all defaults and constants, the dashboard has {size:,} bytes, and can have {MAX_BODY:,}"
         raise body_too_large(f"{detail}; {SPLIT_DASHBOARD}")
-    return dashboard.to_json()
+    return content
 
 
 def _answer(document: Document) -> DashboardAnswer:

@@ -287,19 +287,6 @@ class Dashboard(Model):
         self.panels = [panel if panel.id else panel.model_copy(update={"id": next(free_ids)}) for panel in self.panels]
         return self
 
-    def to_json(self, indent: int | None = None) -> str:
-        """Return the JSON for the store and for files. It lacks the unused options that earlier releases refuse."""
-        unused_options = {index: _list_unused_options(panel) for index, panel in enumerate(self.panels)}
-        return self.model_dump_json(indent=indent, exclude={"panels": unused_options})
-
-
-def _list_unused_options(panel: BasePanel) -> set[str]:
-    if isinstance(panel, AnalyzePanel) and not panel.person and panel.min_people == DEFAULT_MIN_PEOPLE:
-        return {"person", "min_people"}
-    if isinstance(panel, LatencyPanel) and panel.by == "span":
-        return {"by"}
-    return set()
-
 
 def _check_unique(noun: str, names: Iterable[str]) -> None:
     for name, occurrences in Counter(names).items():

@@ -151,19 +151,8 @@ class EndpointAdapter:
                 values.setdefault(name, value)
             elif name in self._endpoint.parameters.unsupported and value not in ("", "false"):
                 ignored[name] = None
-        parameters = self._validate_leniently(values, now)
+        parameters = self._endpoint.validate(values, now)
         parameters.warnings.extend(f"the parameter {name} is not supported, and has no effect" for name in ignored)
-        return parameters
-
-    def _validate_leniently(self, values: dict[str, Any], now: int) -> Parameters:
-        try:
-            return self._endpoint.validate(values, now)
-        except Problem as problem:
-            name = problem.members.get("parameter")
-            if name not in self._endpoint.parameters.lenient or name not in values:
-                raise
-        parameters = self._validate_leniently({key: value for key, value in values.items() if key != name}, now)
-        parameters.warnings.append(f"the parameter {name} has an invalid value, and no effect")
         return parameters
 
     async def _body_values(self, request: Request) -> dict[str, Any]:

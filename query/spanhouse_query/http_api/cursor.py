@@ -78,6 +78,4 @@ def decode_cursor[T](text: str, digest: str, parse: Callable[..., T]) -> T:
 
 
 def hash_parameters(parameters: Mapping[str, Any]) -> str:
-    # Without an environment, a cursor is also valid for the query services of the previous release.
-    parameters = {name: value for name, value in parameters.items() if name != "environment" or value}
     return hashlib.sha256(orjson.dumps(parameters, option=orjson.OPT_SORT_KEYS)).hexdigest()[:16]

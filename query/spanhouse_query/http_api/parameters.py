@@ -86,8 +86,6 @@ class Parameters(BaseModel):
     model_config = ConfigDict(extra="forbid", frozen=True, populate_by_name=False, defer_build=True)
     unsupported: ClassVar[tuple[str, ...]] = ()
     """Parameters of another product's API that would change its answer. They cause a warning, unless they are false."""
-    lenient: ClassVar[tuple[str, ...]] = ()
-    """Parameters that an earlier release ignored. An invalid value causes a warning, so that its requests work."""
     _warnings: list[str] = PrivateAttr(default_factory=list)
 
     @property

@@ -170,7 +170,7 @@ def test_invalid_replay_is_rejected(api, keys, status, detail):
 def test_prometheus_lists_rules_despite_parameters_without_an_effect(api):
     put(api, "shop", HIGH)
 
-    answer = api.get("/prometheus/api/v1/rules", {"match[]": '{team="x"}', "group_next_token": "ab12"})
+    answer = api.get("/prometheus/api/v1/rules", {"match[]": '{team="x"}'})
 
     assert len(answer["data"]["groups"]) == 1
-    assert [warning.split()[2] for warning in answer["warnings"]] == ["group_next_token", "match[]"]
+    assert [warning.split()[2] for warning in answer["warnings"]] == ["match[]"]

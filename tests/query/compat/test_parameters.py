@@ -104,12 +104,25 @@ def test_prometheus_reports_limit_and_timings(get):
 
 
 @pytest.mark.parametrize(
+    ("path", "query", "name"),
+    [
+        ("/tempo/api/metrics/query_range", {"q": "{} | rate()"}, "maxSeries"),
+        ("/loki/api/v1/query_range", {"query": '{service_name="shop"}'}, "interval"),
+    ],
+)
+def test_invalid_value_is_refused(service, path, query, name):
+    response = service.response(path, query | {name: "all"}, tenant=TENANT)
+
+    assert response.status_code == 400
+    assert name in response.text
+
+
+@pytest.mark.parametrize(
     ("path", "used", "ignored", "named"),
     [
         ("/tempo/api/search", {}, {"service.name": "other", "größe\n": "1"}, "service.name"),
         ("/tempo/api/search", {"tags": "name=cart"}, {"tags": "name=pay name=cart"}, "tags"),
         ("/tempo/api/metrics/query_range", {"q": "{} | rate()"}, {"instant": "true"}, "instant"),
-        ("/tempo/api/metrics/query_range", {"q": "{} | rate()"}, {"maxSeries": "-1"}, "maxSeries"),
         ("/api/v3/traces", RANGE_OF_JAEGER, {"query.filter": "{}"}, "query.filter"),
         ("/api/v3/trace-summaries", RANGE_OF_JAEGER, {"query.pagination.pageSize": "1"}, "pageSize"),
     ],

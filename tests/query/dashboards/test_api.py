@@ -1,12 +1,10 @@
 from __future__ import annotations
 
-import json
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from prometheus_client import CollectorRegistry
 from spanhouse_query import create_app, documents
-from spanhouse_storage.rows import select_rows
 from starlette.testclient import TestClient
 
 from tests.query.service import fresh_tenant
@@ -79,27 +77,6 @@ def test_only_one_of_concurrent_edits_is_stored(client, clients):
     assert sorted(statuses) == [200, 409, 409, 409, 409, 409]
     assert own_names(client) == [str(statuses.index(200))]
     assert "pass revision=2" in client.put(path, json={"name": "Blind"}).json()["detail"]
-
-
-def test_unused_minimum_of_people_is_left_out_because_0_4_0_refuses_it(client, service):
-    panels = [{"type": "analyze"}, {"type": "analyze", "person": "user.id"}]
-    created = client.post(PATH, json={"name": "Shop", "panels": panels}).json()
-    sql = "SELECT content FROM documents WHERE id = {id:String}"
-    (row,) = client.portal.call(select_rows, service.store.queries, sql, {"id": created["id"]})
-
-    for dashboard in (json.loads(row["content"]), client.get(f"{PATH}/{created['id']}/export").json()):
-        plain, protected = dashboard["panels"]
-        assert protected.keys() - plain.keys() == {"person", "min_people"}
-    assert created["dashboard"]["panels"][0]["min_people"] == 5
-
-
-def test_default_names_of_a_latency_panel_are_left_out_because_0_5_0_refuses_them(client):
-    panels = [{"type": "latency"}, {"type": "latency", "by": "request"}]
-    created = client.post(PATH, json={"name": "Shop", "panels": panels}).json()
-
-    exported = client.get(f"{PATH}/{created['id']}/export").json()
-
-    assert [panel.get("by") for panel in exported["panels"]] == [None, "request"]
 
 
 @pytest.mark.slow

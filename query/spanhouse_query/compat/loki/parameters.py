@@ -24,8 +24,6 @@ class LokiRange(SinceParameters):
 
 
 class LokiRangeParameters(LokiRange):
-    lenient = ("interval",)
-
     query: str = _QUERY
     limit: RecordLimit = 100
     direction: Annotated[Literal["backward", "forward"], BeforeValidator(str.lower)] = Field(

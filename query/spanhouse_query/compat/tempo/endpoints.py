@@ -16,7 +16,7 @@ from spanhouse_query.traces.trace import JSON, PROTOBUF
 _BINARY = {media_type: {"type": "string", "format": "binary"} for media_type in PROTOBUF}
 _ARRAY = {"type": "array"}
 _TRACE = {"type": "object", "required": ["resourceSpans"], "properties": {"resourceSpans": _ARRAY}}
-_TRACE_WITH_BATCHES = {**_TRACE, "properties": {"batches": _ARRAY, "resourceSpans": _ARRAY}}
+_TRACE_WITH_BATCHES = {"type": "object", "required": ["batches"], "properties": {"batches": _ARRAY}}
 
 _endpoint = partial(
     Endpoint,

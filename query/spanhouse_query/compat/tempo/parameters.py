@@ -152,7 +152,6 @@ class InstantParameters(SinceParameters):
 
 class RangeParameters(InstantParameters):
     unsupported = ("instant",)
-    lenient = ("maxSeries",)
     maxSeries: int = Field(0, ge=0, description="Maximum number of series; 0 for the limit of the service.")
     step: Step | None = Field(None, description="Distance between points: a duration, or seconds.")
     exemplars: int = Field(100, ge=0, description="Maximum number of exemplars.")

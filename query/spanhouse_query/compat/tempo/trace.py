@@ -53,15 +53,8 @@ async def _trace_by_id_response(parts: AsyncIterator[bytes]) -> AsyncIterator[by
         yield _TRACE_FIELD + encode_varint(len(part)) + part
 
 
-async def _trace_json(context: RequestContext, extent: TraceExtent) -> AsyncIterator[bytes]:
-    """Yield a trace as Tempo's `batches`, and as `resourceSpans` for the clients of earlier versions of Spanhouse."""
-    yield b'{"batches":'
-    async for chunk in stream_json_array(_encode_batches, context, extent):
-        yield chunk
-    yield b',"resourceSpans":'
-    async for chunk in stream_json_array(encode_json, context, extent):
-        yield chunk
-    yield b"}"
+def _trace_json(context: RequestContext, extent: TraceExtent) -> AsyncIterator[bytes]:
+    return wrap_in_object("batches", stream_json_array(_encode_batches, context, extent))
 
 
 def _encode_batches(groups: Sequence[ResourceGroup]) -> bytes:

@@ -38,9 +38,10 @@ def test_trace_is_otlp_as_json_or_protobuf(service, tenant):
     envelope = service.get(f"/tempo/api/v2/traces/{TRACE_ID.hex()}", tenant=tenant)
     binary = service.response(f"/tempo/api/traces/{TRACE_ID.hex()}", tenant=tenant, accept=PROTOBUF)
 
-    assert envelope == {"trace": {"resourceSpans": json["resourceSpans"]}}
-    spans = [one for resource in json["resourceSpans"] for scope in resource["scopeSpans"] for one in scope["spans"]]
-    assert sorted(one["name"] for one in spans) == ["GET", "GET /", "GET /cart"]
+    assert (list(json), list(envelope), list(envelope["trace"])) == (["batches"], ["trace"], ["resourceSpans"])
+    for resources in (json["batches"], envelope["trace"]["resourceSpans"]):
+        spans = [one for resource in resources for scope in resource["scopeSpans"] for one in scope["spans"]]
+        assert sorted(one["name"] for one in spans) == ["GET", "GET /", "GET /cart"]
     assert binary.headers["content-type"] == PROTOBUF
     binary_spans = spans_of(TracesData.FromString(binary.content))
     assert sorted(one.SerializeToString() for one in binary_spans) == sorted(
