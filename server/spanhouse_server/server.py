@@ -316,8 +316,7 @@ class Server:
             raise ServerError(str(error)) from error
         self._collector = collector
         run_move(move, collector, self._stack)
-        # A leader of version 0.5.0 would count the copy of the spans, and delete old ones to stay within the limit.
-        self._span_repair.start(may_copy=lambda: collector.is_leading or not settings.max_data_size)
+        self._span_repair.start()
         self._addresses["otlp_grpc"] = Addresses(map(parse_address, collector.grpc_addresses))
         for option in ("otlp_http", "zipkin"):
             if option in self._listeners:

@@ -2,7 +2,6 @@
 
 import asyncio
 import logging
-from collections.abc import Callable
 
 from prometheus_client import CollectorRegistry
 from spanhouse_runtime.background import BackgroundTasks
@@ -54,9 +53,9 @@ class SpanRepair:
         await asyncio.wait([first_attempt], timeout=_START_SECONDS)
         self._tasks.start(self._watch(job), "span-key")
 
-    def start(self, may_copy: Callable[[], bool]) -> None:
-        """Repair in the background. may_copy: whether this collector may work on the copy of a server's spans now."""
-        self._tasks.start(self._repair(may_copy), "span-repair")
+    def start(self) -> None:
+        """Repair in the background."""
+        self._tasks.start(self._repair(), "span-repair")
 
     async def _watch(self, job: Job) -> None:
         while self._store.span_key.is_pending or not self._is_examined.is_set():
@@ -70,9 +69,9 @@ class SpanRepair:
         if state.is_pending and not self._collects:
             state.obstacle = await find_obstacle(self._pool)
 
-    async def _repair(self, may_copy: Callable[[], bool]) -> None:
+    async def _repair(self) -> None:
         await self._is_examined.wait()
-        job, attempts = Job("repair the stored spans", lambda: self._attempt(may_copy)), 0
+        job, attempts = Job("repair the stored spans", self._attempt), 0
         while self._store.span_key.is_pending:
             await asyncio.sleep(_RETRY_SECONDS if attempts else 0)
             await job.attempt()
@@ -81,12 +80,12 @@ class SpanRepair:
             self._set_obstacle(None)
             logger.info("the stored spans no longer depend on the version of ClickHouse")
 
-    async def _attempt(self, may_copy: Callable[[], bool]) -> None:
+    async def _attempt(self) -> None:
         progress = asyncio.get_running_loop().call_later(_PROGRESS_SECONDS, self._set_obstacle, None)
         try:
             if self._store.is_embedded:
                 await rewrite_foreign_parts(self._store, self._pool)
-            elif may_copy():
+            else:
                 await self._examine()  # the copying needs to know of foreign parts
                 await self._exchange.run()
                 await self._examine()

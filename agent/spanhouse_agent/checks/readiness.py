@@ -36,7 +36,7 @@ class _DryResolver(Resolver):
 
 
 class Readiness:
-    """checks: by name. It lacks those without a digest, which are peers or come from an earlier release."""
+    """checks: by name. It lacks those that watch peers, which have no digest."""
 
     def __init__(self, targets: Sequence[str]) -> None:
         self.checks: dict[str, CheckReadiness] = {}

@@ -137,7 +137,6 @@ def _send(
         try:
             connection = connect(access.destination(collector + path))
             with closing(connection.http):
-                # Collectors of version 0.3.0 would reject the id as a parameter.
                 response = connection.request("POST", output, {"x-run-id": run_id}, max_bytes=400)
         except (OSError, HTTPException, ValueError) as error:
             reason, is_temporary = explain_wrong_port(str(error)) or type(error).__name__, True

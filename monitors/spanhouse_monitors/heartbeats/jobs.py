@@ -128,9 +128,7 @@ class Jobs:
             return
         states = {name: (job.rules, job.settled, job.reports) for name, job in self._jobs.items()}
         encoded_states = orjson.Fragment(_SAVED_JOBS.dump_json(states))
-        # Processes of version 0.3.0 read and write only this part.
-        jobs = {name: [job.rules.watched_since, [r[:2] for r in job.reports]] for name, job in self._jobs.items()}
-        content = orjson.dumps({"until": self._complete_until, "jobs": jobs, "states": encoded_states}).decode()
+        content = orjson.dumps({"until": self._complete_until, "states": encoded_states}).decode()
         try:
             document = await _documents(reader).replace(reader.tenant, _ID, self._revision, content)
         except Problem:  # the previous leader has saved them meanwhile
@@ -164,8 +162,8 @@ class Jobs:
             content = orjson.loads(document.content)
             states = _SAVED_JOBS.validate_python(content.get("states", {}))
             self._jobs = {name: _Job(*state) for name, state in states.items()}
-            self._saved = dict.fromkeys(content["jobs"]) | {name: job.rules for name, job in self._jobs.items()}
-            self._without_rules = {name: job for name, job in content["jobs"].items() if name not in states}
+            self._without_rules = {name: job for name, job in content.get("jobs", {}).items() if name not in states}
+            self._saved = dict.fromkeys(self._without_rules) | {name: job.rules for name, job in self._jobs.items()}
             self._revision = document.revision
             self._complete_until = self._saved_until = content["until"]
 

@@ -44,7 +44,7 @@ class _RequestBody:
     members: list[str]
     request: Request
     shared: Batch
-    report: Report | None = None  # earlier releases send none
+    report: Report
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,7 +52,7 @@ class _ReplyBody:
     members: list[str]
     reply: Reply
     shared: Batch
-    report: Report | None = None
+    report: Report
 
 
 _REQUEST_BODY, _REPLY_BODY = TypeAdapter(_RequestBody), TypeAdapter(_ReplyBody)
@@ -197,7 +197,7 @@ class Group:
             return PlainTextResponse(f"the lists differ by more than one member: {', '.join(self.members)}", 409)
         self._shared.merge(sender, body.shared)
         reply = self.election.answer(body.request, self.uptime())
-        if sender in self._links and body.report not in (None, self.replication.reports.get(sender)):
+        if sender in self._links and body.report != self.replication.reports.get(sender):
             self._links[sender].awake.set()  # only a reply has a known age
         content = _encode(_ReplyBody(list(self.members), reply, self._shared.batch_for(sender), self.replication.local))
         return Response(content, media_type="application/json")
@@ -235,7 +235,7 @@ class Group:
         body = _REPLY_BODY.validate_python(json.loads(await self._links[name].connection.post(content)))
         self._shared.merge(name, body.shared)  # first, so that a new primary knows what its voters know
         self.election.receive(name, request, body.reply, self.uptime())
-        self.replication.receive(name, body.report, asked_at, is_witness=body.reply.is_witness)
+        self.replication.receive(name, body.report, asked_at)
         self.has_replies.set()
         return body.members
 

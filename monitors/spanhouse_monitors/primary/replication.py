@@ -75,7 +75,6 @@ class Replication:
 
     local: its own report.
     reports: those of the other members that answered the last request.
-    outdated: the instances that run a release without reports.
     is_verified: whether the local records are known to be those of their version. A restore or a time outside the
     group can change them, so this is false from reading the store until the next copy or write.
     """
@@ -83,20 +82,14 @@ class Replication:
     def __init__(self, election: Election, members: list[str], local: Report) -> None:
         self.local = local
         self.reports: dict[str, Report] = {}
-        self.outdated: set[str] = set()
         self.is_verified = False
         self._election = election
         self._members = members
         self._asked_at: dict[str, float] = {}
 
-    def receive(self, member: str, report: Report | None, asked_at: float, *, is_witness: bool) -> None:
-        """Record the reply to a request that was sent at `asked_at`. Replies of older releases have no report."""
-        self.outdated.discard(member)
-        self.forget(member)
-        if report is not None:
-            self.reports[member], self._asked_at[member] = report, asked_at
-        elif not is_witness:
-            self.outdated.add(member)
+    def receive(self, member: str, report: Report, asked_at: float) -> None:
+        """Record the reply to a request that was sent at `asked_at`."""
+        self.reports[member], self._asked_at[member] = report, asked_at
 
     def forget(self, member: str) -> None:
         self.reports.pop(member, None)
@@ -172,8 +165,6 @@ class Replication:
             return f"{name} is a standby; make changes on the primary, {primary.name}"
         if not self._holds_lease(now):
             return f"{name} is handing over to another member; try again there in ten seconds"
-        if self.outdated:
-            return f"{', '.join(sorted(self.outdated))} would lack changes until it is upgraded to this release"
         instances = self._instances()
         if len(instances) < majority:
             absences = "; ".join(filter(None, map(self._describe_absence, self._members)))

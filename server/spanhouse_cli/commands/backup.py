@@ -59,7 +59,7 @@ def backup(configuration: Configuration, path: Path, only: str | None) -> None:
             from spanhouse_server.maintenance.offline import back_up
 
             file = back_up(settings, BackupRequest.model_validate(request), report).model_dump()
-    if lacks := file.get("lacks"):
+    if lacks := file["lacks"]:
         raise CommandError(
             f"the backup lacks data: {'; '.join(part['message'] for part in lacks)}. It is saved as {file['path']}, "
             "so that it replaces no complete one. Run `spanhouse verify`"

@@ -99,7 +99,7 @@ def nodes(api: Api, as_json: bool) -> None:
             *(_format_share(node[key], digits=0) for key in ("cpu", "memory", "disk")),
             format_age(node["last_report"]),
             node["version"],
-            "; ".join([*node["reasons"], *map(_describe_forecast, node.get("forecasts", ()))]),
+            "; ".join([*node["reasons"], *map(_describe_forecast, node["forecasts"])]),
         )
         for node in answer["nodes"]
     ]

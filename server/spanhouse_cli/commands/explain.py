@@ -73,13 +73,11 @@ def explain(api: Api, as_json: bool, scores: bool, **options: str | Sequence[str
 def _format_explanation(answer: Mapping[str, Any], has_searched: bool, with_scores: bool) -> str:
     overview = format_table(list(_overview(answer, has_searched)))
     causes = [_format_cause(rank, cause, with_scores) for rank, cause in enumerate(answer["causes"], 1)]
-    improvements = [f"Better: {_format_evidence(item, with_scores)}" for item in answer.get("improvements", [])]
+    improvements = [f"Better: {_format_evidence(item, with_scores)}" for item in answer["improvements"]]
     return "\n\n".join([_format_summary(answer), overview, *causes, *improvements])
 
 
 def _format_summary(answer: Mapping[str, Any]) -> str:
-    if not answer.get("lines"):  # an older server has none
-        return escape_control_characters(answer["summary"])
     lines = [answer["headline"], *(line["text"] for line in answer["lines"])]
     return "\n  ".join(map(escape_control_characters, lines))
 
@@ -88,7 +86,7 @@ def _overview(answer: Mapping[str, Any], has_searched: bool) -> Iterator[tuple[s
     yield "verdict", answer["verdict"]
     if has_searched:
         yield "start", format_time(answer["onset"]) if answer["onset"] else "none stands out"
-    for trigger in answer.get("triggers", []):
+    for trigger in answer["triggers"]:
         yield "trigger", trigger["text"]
     yield "window", _format_range(answer["window"])
     yield "baseline", _format_range(answer["baseline"])

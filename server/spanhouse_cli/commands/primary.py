@@ -73,7 +73,7 @@ def _describe(answer: dict[str, Any]) -> str:
             member["role"],
             member["votes_for"] or ("nobody" if member["voting"] else "not yet" if member["reachable"] else "-"),
             format_age(member["last_seen"]) if member["last_seen"] else "never",
-            member.get("version") or "-",
+            member["version"] or "-",
             member["error"] or "",
         )
         for member in answer["members"]

@@ -37,7 +37,7 @@ def verify(configuration: Configuration, repair: bool, discard: bool, yes: bool,
     with _connect(configuration) as run:
         answer = run("check")
         _describe(answer, say)
-        format_problems = answer.get("format_problems", [])  # a server of 0.5.0 does not look for them
+        format_problems = answer["format_problems"]
         for problem in format_problems:
             say(problem)
         if answer["damaged_parts"] and (repair or discard):

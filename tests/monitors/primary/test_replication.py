@@ -94,7 +94,7 @@ class EditedSimulation(Simulation):
         self._send(other, name, self._take_report, replication, other, self.replications[other].local, asked_at)
 
     def _take_report(self, replication, other, report, asked_at):
-        replication.receive(other, report, asked_at, is_witness=other in self.witnesses)
+        replication.receive(other, report, asked_at)
 
     def edit(self, seconds):
         for _ in range(seconds * 2):
@@ -127,7 +127,7 @@ def test_primary_needs_reports_from_after_its_election_with_its_epoch_and_confir
     replication = Replication(election, simulation.names, report)
 
     def accepts_changes(report, asked_at):
-        replication.receive("b", report, asked_at, is_witness=False)
+        replication.receive("b", report, asked_at)
         return replication.refusal(now) is None
 
     assert not accepts_changes(report, now - 1)
@@ -136,5 +136,5 @@ def test_primary_needs_reports_from_after_its_election_with_its_epoch_and_confir
 
     replication.hold(version := replication.next_version(now), is_verified=True)
     assert not replication.is_confirmed(version, now)
-    replication.receive("b", replace(report, version=version), now, is_witness=False)
+    replication.receive("b", replace(report, version=version), now)
     assert (replication.is_confirmed(version, now), replication.is_confirmed(version, now + 14)) == (True, False)

@@ -2,7 +2,6 @@
 
 import asyncio
 from contextlib import AsyncExitStack
-from dataclasses import replace
 
 import pytest
 import trustme
@@ -143,17 +142,8 @@ async def test_secret_is_refused_if_a_member_would_not_encrypt_it(network, tls):
 
 
 @pytest.mark.slow
-async def test_change_is_refused_while_an_instance_is_down_or_of_an_earlier_release(network, monkeypatch):
-    first, second, _ = await network.elect()
-    with monkeypatch.context() as patch:
-        encode = group._encode
-        patch.setattr(group, "_encode", lambda body: encode(replace(body, report=None)))
-        first.poll()
-        await until(lambda: first.replication.outdated)
-        assert await network.problem({X: PLAIN}) == "409 b would lack changes until it is upgraded to this release"
-    first.poll()
-    await until(lambda: network.configurations["a"].refusal() is None)
-
+async def test_change_is_refused_while_an_instance_is_down(network):
+    _, second, _ = await network.elect()
     second.name = "another"  # so that it rejects all requests
     network.now += 0.1
     assert await network.problem({X: PLAIN}) == (
