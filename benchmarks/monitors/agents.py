@@ -34,6 +34,7 @@ from benchmarks.spanhouse_process import Spanhouse, run_spanhouse
 
 _GOALS = {"refused_requests": 0, "slowest_query_seconds": 10, "cores": 1, "memory_growth_megabytes": 100}
 _POINTS, _PEERS, _REGIONS, _ZONES = 100, 3, 5, 20
+_CAPABILITIES = "http,ping,tcp"
 _SAMPLE_SECONDS, _TIMEOUT = 5, 30
 _CHECKS_FILE = {
     "checks": {f"check-{number}": {"tcp": f"127.0.0.1:{number + 1}"} for number in range(100)},
@@ -67,6 +68,7 @@ def _encode_templates(interval: int) -> list[bytes]:
         "cloud.availability_zone": "<zone>",
         "spanhouse.agent.location": "<zone>",
         "spanhouse.agent.address": "127.0.0.1",
+        "spanhouse.agent.capabilities": _CAPABILITIES,
         "spanhouse.agent.interval": interval * 1000,
     }
     generator = random.Random(0)
@@ -135,7 +137,7 @@ class _Load:
                 headers = "content-type: application/x-protobuf\r\ncontent-encoding: gzip\r\n"
                 if await reports.request("POST /v1/metrics", headers, gzip.compress(body, 1)):
                     self.last_report = agent, now
-                path = f"/checks?agent={agent}&location={zone}&region={region}&zone={zone}"
+                path = f"/checks?agent={agent}&location={zone}&region={region}&zone={zone}&capabilities={_CAPABILITIES}"
                 response = await checks.request(f"GET {path}", f"if-none-match: {etag}\r\n")
                 start, etag = now, response.get("etag", etag)
         finally:

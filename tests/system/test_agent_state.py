@@ -11,7 +11,6 @@ import yaml
 from tests.agent.collector import running_collector
 from tests.agent.command.test_program import running_agent
 from tests.support.command import http_request, running_server
-from tests.support.earlier_version import SIXTH_COMMIT, extract_earlier_source
 from tests.support.polling import eventually
 
 pytestmark = pytest.mark.slow
@@ -122,14 +121,3 @@ def test_failure_stays_visible_if_a_privacy_rule_drops_its_text(tmp_path):
             eventually(lambda: read()["errors"] and statuses(read()) == {"forbidden": "failed"})
             state = read()
     assert state["checks"][0]["reason"] == state["last_error"] == "a privacy rule has removed the text of the error"
-
-
-def test_state_of_an_earlier_agent_is_unknown(server, tmp_path):
-    source = extract_earlier_source(tmp_path / "source", SIXTH_COMMIT)
-    options = f"--collector={server.http_url}", "--location=old"
-    with running_agent(tmp_path / "agent", *options, PYTHONPATH=source):
-        read = follow_agent(server, "old")
-        eventually(lambda: (tmp_path / "agent/checks.json").exists())
-        state = read()
-    assert statuses(state) == {"port": "unknown"}
-    assert [state[field] for field in ("runtime", "platform", "last_sync", "errors", "last_error")] == [None] * 5

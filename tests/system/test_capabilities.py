@@ -30,7 +30,7 @@ def test_location_is_unknown_and_says_why_until_an_agent_can_run_the_check(tmp_p
                 assert result["message"].endswith("supports kafka_producer: install the agent's extra `kafka`")
                 (node,) = eventually(lambda: server.get_json("/api/v1/nodes")["nodes"])
                 assert node["version"] == __version__
-                assert {"http", "steps", "kafka_producer"} & set(node["capabilities"]) == {"http", "steps"}
+                assert {"http", "kafka_producer"} & set(node["capabilities"]) == {"http"}
 
                 with running_agent(tmp_path / "kafka", *options):
                     eventually(lambda: location()["error"] == "refused")

@@ -3,15 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import dataclass, field, fields
 from typing import Any, Self
 from urllib.parse import urlsplit
 
 _SUCCESS = ((200, 399),)
-# Agents ignore unknown keys, so collectors name those that matter in the type: `http with proxy, steps`.
-FEATURES = frozenset(
-    {"body conditions", "header conditions", "steps", "proxy", "client certificate", "starttls", "no records"}
-)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -88,12 +84,11 @@ class Check:
             steps = tuple(map(cls.parse, document.get("steps") or ()))
             values: dict[str, Any] = _known_fields(cls, document) | {"expect": expect, "steps": steps}
             check = cls(**values)
-            base_type, _, features = check.type.partition(" with ")
             if not min(check.interval_ms, check.timeout_ms, check.offset_ms + 1) > 0:
                 raise ValueError("its interval and timeout must be above 0")
         except (TypeError, AttributeError) as error:
             raise ValueError(str(error)) from None
-        return replace(check, type=base_type) if FEATURES.issuperset(features.split(", ")) else check
+        return check
 
     @property
     def public_target(self) -> str:

@@ -12,7 +12,6 @@ from functools import cache
 from typing import TypeAlias
 
 from spanhouse_agent.checks.attempt import Attempt
-from spanhouse_agent.checks.check import FEATURES
 from spanhouse_agent.checks.failure import Failure, describe_error
 from spanhouse_agent.checks.http import check_http
 from spanhouse_agent.checks.http_steps import check_steps
@@ -42,8 +41,8 @@ _UNFINISHED = {
 
 
 def find_capabilities() -> list[str]:
-    """Return the types and features of checks that this agent can run now."""
-    capabilities = {*_PROBES, *_LAZY_PROBES, *FEATURES}
+    """Return the types of checks that this agent can run now."""
+    capabilities = {*_PROBES, *_LAZY_PROBES}
     if not may_ping():
         capabilities.remove("ping")
     with suppress(OSError):  # the search needs a file descriptor

@@ -64,7 +64,7 @@ class AgentState:
 
 
 async def read_agent_state(reader: Reader, agent: Agent) -> AgentState:
-    """Return the state around the last report of an agent. It is empty for agents up to 0.5.0."""
+    """Return the state around the last report of an agent. It is empty if the agent has reported none."""
     margin = agent.interval + MINUTE_MS
     window: dict[str, Any] = {"since": agent.last_report - margin, "until": agent.last_report + margin}
     lines = await reader.json_lines(_LAST_POINTS, metrics=[_ERRORS, _CHECK_READY], agent=agent.id, **window)

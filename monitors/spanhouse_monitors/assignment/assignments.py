@@ -208,7 +208,8 @@ def _parse_agent(request: Request) -> Member:
             raise invalid_parameter(name, f"{name} must have at most 255 characters, all of them printable")
         texts.append(text)
     agent_id, location, region, zone = texts
-    capabilities = parse_capabilities(request.query_params.get("capabilities", ""))
+    version = request.headers.get("user-agent", "").partition("spanhouse-agent/")[2]
+    capabilities = parse_capabilities(request.query_params.get("capabilities", ""), version)
     return Member(agent_id, location, region, zone, capabilities=capabilities)
 
 

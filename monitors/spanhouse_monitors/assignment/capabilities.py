@@ -3,18 +3,13 @@
 from collections import defaultdict
 from collections.abc import Collection, Iterable
 
-from spanhouse_monitors.nodes.agent import Agent, Capabilities
+from spanhouse_monitors.nodes.agent import OLDEST_AGENT, Agent, Capabilities
 
 _REMEDIES = {
     "ping": "add the agent's group to net.ipv4.ping_group_range, or give it CAP_NET_RAW",
     "kafka_producer": "install the agent's extra `kafka`",
     "kafka_consumer": "install the agent's extra `kafka`",
 }
-
-
-def can_run(capabilities: Capabilities, needs: frozenset[str]) -> bool:
-    """Return whether an agent may get a check. One that reports no capabilities finds out by trying."""
-    return capabilities is None or needs <= capabilities
 
 
 def capabilities_by_location(agents: Iterable[Agent], now: int) -> dict[str, set[Capabilities]]:
@@ -28,9 +23,11 @@ def capabilities_by_location(agents: Iterable[Agent], now: int) -> dict[str, set
 
 def explain_unsupported(available: Collection[Capabilities], needs: frozenset[str]) -> str | None:
     """Return why the agents of a location cannot run a check, or None if one can or if there are none."""
-    if not available or any(can_run(capabilities, needs) for capabilities in available):
+    if not available or any(needs <= capabilities for capabilities in available):
         return None
-    gaps = [sorted(needs - capabilities) for capabilities in available if capabilities is not None]
+    if not any(available):
+        return f"no running agent of this location can run checks: upgrade them to {OLDEST_AGENT} or newer"
+    gaps = [sorted(needs - capabilities) for capabilities in available]
     missing = min(sorted(gaps), key=len)
     remedy = _REMEDIES.get(missing[0], "upgrade or reinstall the agent")
     return f"no running agent of this location supports {' and '.join(missing)}: {remedy}"

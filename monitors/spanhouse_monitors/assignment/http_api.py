@@ -33,7 +33,7 @@ class AgentCheckAnswer(Answer):
 
 
 class AgentAnswer(Answer):
-    """The state of an agent at its last report. Agents up to 0.5.0 report none, so its fields are null."""
+    """The state of an agent at its last report. Its fields are null if it has reported none."""
 
     runtime: str | None
     platform: str | None
@@ -73,8 +73,6 @@ async def get_agent(
 
 
 def _compare(name: str, digest: int, state: AgentState) -> tuple[SyncStatus, str]:
-    if state.errors is None:
-        return "unknown", "the agent reports no state, which needs a version after 0.5.0"
     reported = state.checks.get(name)
     if reported is None:
         return "pending", "the agent has not confirmed this check yet"

@@ -10,12 +10,11 @@ import orjson
 import xxhash
 from numpy.typing import NDArray
 
-from spanhouse_monitors.assignment.capabilities import can_run
 from spanhouse_monitors.assignment.rendezvous import Candidate, Items, Scores
 from spanhouse_monitors.checks.check import Check
 from spanhouse_monitors.checks.checks_file import Peers
 from spanhouse_monitors.checks.targets import parse_host
-from spanhouse_monitors.nodes.agent import Capabilities
+from spanhouse_monitors.nodes.agent import OLDEST_AGENT, Capabilities
 
 logger = logging.getLogger("spanhouse")
 
@@ -32,7 +31,7 @@ class Member(NamedTuple):
     region: str
     zone: str
     address: str = ""
-    capabilities: Capabilities = None
+    capabilities: Capabilities = frozenset()
 
     @property
     def candidate(self) -> Candidate:
@@ -82,7 +81,7 @@ class CheckShares:
         if agent.location in self._indexes:
             is_eligible[self._indexes[agent.location]] = True
         for kind in self._kinds:
-            if not can_run(agent.capabilities, kind.needs):
+            if not kind.needs <= agent.capabilities:
                 is_eligible[kind.indexes] = False
         thresholds = self._live_thresholds if agent.id in self._live else self._known_thresholds
         is_assigned = is_eligible & (self._items.scores(Candidate(agent.id)) >= thresholds.get(agent.location, 0))
@@ -99,7 +98,7 @@ class CheckShares:
     def _thresholds_among(self, agents: Sequence[Member]) -> Scores:
         thresholds = np.empty(len(self.documents), np.uint32)
         for kind in self._kinds:
-            candidates = [Candidate(agent.id) for agent in agents if can_run(agent.capabilities, kind.needs)]
+            candidates = [Candidate(agent.id) for agent in agents if kind.needs <= agent.capabilities]
             thresholds[kind.indexes] = kind.items.thresholds(candidates, _RUNNERS)
         return thresholds
 
@@ -113,14 +112,18 @@ class PeerShares:
         self._items = Items([agent.id for agent in self._watched], [agent.candidate.zone for agent in self._watched])
         self._live = {agent.candidate for agent in live}
         self._needs = peers.needs if peers else frozenset()
-        watchers = [agent.candidate for agent in live if can_run(agent.capabilities, self._needs)]
+        watchers = [agent.candidate for agent in live if self._needs <= agent.capabilities]
         if self._watched and live and not watchers:
-            logger.warning("no host is watched, because no agent may ping; allow it, or set `by: tcp:PORT` in `peers`")
+            if any(agent.capabilities for agent in live):
+                reason = "no agent may ping; allow it, or set `by: tcp:PORT` in `peers`"
+            else:
+                reason = f"no agent can run checks; upgrade them to {OLDEST_AGENT} or newer"
+            logger.warning("no host is watched, because %s", reason)
         self._thresholds = self._items.thresholds(watchers, count)
 
     def of(self, agent: Member) -> list[Member]:
         """Return the peers that an agent watches."""
-        if not can_run(agent.capabilities, self._needs):
+        if not self._needs <= agent.capabilities:
             return []
         scores = self._items.scores(agent.candidate)
         indexes = (scores >= self._thresholds).nonzero()[0]

@@ -1,4 +1,7 @@
-"""The keys of a definition as agents get them."""
+"""The keys of a definition as agents get them.
+
+Agents ignore unknown keys. So a check with a new key must need a new capability, or they would run a weaker check.
+"""
 
 from typing import Any
 
@@ -9,30 +12,6 @@ from spanhouse_monitors.checks.steps import ResponseExpectations, Step
 from spanhouse_monitors.checks.values import status_range
 
 _OPTIONAL_KEYS = ("name_server", "starttls", "proxy", "client_certificate", "client_key")
-
-
-def type_for_agent(keys: Definition) -> str:
-    """Return the type with the features that the check needs.
-
-    Older agents ignore unknown keys, and would run a weaker check. They report an unknown type as unsupported.
-    """
-    names = ", ".join(used_features(keys))
-    return f"{keys.type} with {names}" if names else keys.type
-
-
-def used_features(keys: Definition) -> list[str]:
-    """Return the features of a check that not all releases of the agent have."""
-    expect = keys.expect
-    features = {
-        "body conditions": expect.body_excludes or expect.body_matches or expect.body_json,
-        "header conditions": expect.headers,
-        "steps": keys.steps,
-        "proxy": keys.proxy,
-        "client certificate": keys.client_certificate,
-        "starttls": keys.starttls,
-        "no records": _expects_no_records(keys),
-    }
-    return [name for name, is_used in features.items() if is_used]
 
 
 def keys_for_agent(keys: Definition) -> dict[str, Any]:

@@ -7,7 +7,7 @@ import orjson
 import xxhash
 from spanhouse_alerting.alert import Labels
 
-from spanhouse_monitors.checks.agent_keys import keys_for_agent, type_for_agent, used_features
+from spanhouse_monitors.checks.agent_keys import keys_for_agent
 from spanhouse_monitors.checks.definition import CheckType, Defaults, Definition
 from spanhouse_monitors.checks.masking import mask_url
 from spanhouse_monitors.checks.revision import Revision
@@ -67,17 +67,13 @@ class Check:
             schedule = Schedule.define(
                 effective.heartbeat, effective.time_zone, effective.grace, effective.alert_after_failures
             )
-        target, keys = mask_url(effective.target), keys_for_agent(effective)
-        fingerprint = _fingerprint(effective.type, effective.target, keys)
-        # `Revision` needs an offset that moves with an edit. All viewers see it, so it must not depend on secrets.
-        offset = offset_of(f"{name} {_fingerprint(effective.type, target, keys['expect'])}", effective.interval)
         return cls(
             name=name,
             type=effective.type,
-            target=target,
+            target=mask_url(effective.target),
             interval=schedule.period if schedule else effective.interval,
             timeout=effective.timeout,
-            offset=offset,
+            offset=offset_of(name, effective.interval),
             locations=tuple(dict.fromkeys(effective.locations)),
             service=effective.service,
             reference=effective.reference,
@@ -86,7 +82,7 @@ class Check:
             certificate=effective.expect.certificate,
             labels=effective.labels,
             source=source,
-            revision=Revision(fingerprint, frozenset({(effective.interval, offset)})),
+            revision=Revision(_fingerprint(effective.type, effective.target, keys_for_agent(effective))),
             definition=definition,
             effective=effective,
             schedule=schedule,
@@ -95,13 +91,13 @@ class Check:
     @property
     def needs(self) -> frozenset[str]:
         """The capabilities that an agent needs to run the check."""
-        return frozenset([self.type, *used_features(self.effective)])
+        return frozenset([self.type])
 
     def for_agent(self) -> dict[str, Any]:
         """Return the JSON object that tells an agent how to run the check. It contains the secrets."""
         return {
             "name": self.name,
-            "type": type_for_agent(self.effective),
+            "type": self.type,
             "target": self.effective.target,
             "interval_ms": self.interval,
             "timeout_ms": self.timeout,

@@ -1,17 +1,34 @@
 """What the store knows about an agent."""
 
+import re
 from dataclasses import dataclass
 
-type Capabilities = frozenset[str] | None
-"""The types and features of checks that an agent can run; None if its release does not report them."""
+type Capabilities = frozenset[str]
+"""The types of checks that an agent can run."""
+
+OLDEST_AGENT = "0.6.0"
+"""The first release whose agent knows all keys of checks, and reports its state."""
 
 _MISSED_REPORTS = 3
 # A report is inserted and then read into the registry. With short intervals, that takes longer than three of them.
 _MAX_DELAY = 30_000
 
 
-def parse_capabilities(text: str) -> Capabilities:
-    return frozenset(filter(None, text.split(","))) or None
+def parse_capabilities(text: str, version: str) -> Capabilities:
+    """Return the capabilities that an agent names, or none if it is too old to get checks.
+
+    version: may be unknown, because a proxy can replace the header and a privacy rule can drop the attribute. The
+    names then suffice: every agent that has some knows all keys of these checks.
+    """
+    release = _parse_release(version)
+    if release and release < _parse_release(OLDEST_AGENT):
+        return frozenset()
+    return frozenset(filter(None, text.split(",")))
+
+
+def _parse_release(version: str) -> tuple[int, ...]:
+    match = re.match(r"([0-9]{1,9})\.([0-9]{1,9})\.([0-9]{1,9})", version)
+    return tuple(map(int, match.groups())) if match else ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -32,7 +49,7 @@ class Agent:
     address: str = ""
     os: str = ""
     version: str = ""
-    capabilities: Capabilities = None
+    capabilities: Capabilities = frozenset()
     interval: int = 30_000
     collector: str = ""
     checks_version: str = ""

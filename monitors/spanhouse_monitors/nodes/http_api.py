@@ -117,7 +117,7 @@ def describe_node(node: Node, forecasts: Sequence[Forecast], now: int) -> NodeAn
         address=agent.address,
         os=agent.os,
         version=agent.version,
-        capabilities=sorted(agent.capabilities or ()),
+        capabilities=sorted(agent.capabilities),
         checks_version=agent.checks_version,
         collector=agent.collector,
         last_report=agent.last_report,

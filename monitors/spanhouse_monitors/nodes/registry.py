@@ -219,7 +219,7 @@ def _build_agent(agent_id: str, uptimes: Sequence[_Series], check_series: Sequen
     latest = max(uptimes, key=lambda series: (series.at, series.resource_id))
     last_checks = max(check_series, key=lambda series: (series.at, not series.has_ended, series.id), default=None)
     resource, checks = latest.resource, last_checks.attributes if last_checks else {}
-    interval = resource.get("spanhouse.agent.interval", "")
+    interval, version = resource.get("spanhouse.agent.interval", ""), resource.get("service.version", "")
     return Agent(
         id=agent_id,
         location=resource.get("spanhouse.agent.location", ""),
@@ -230,8 +230,8 @@ def _build_agent(agent_id: str, uptimes: Sequence[_Series], check_series: Sequen
         coordinates=_parse_coordinates(resource.get("spanhouse.agent.coordinates", "")),
         address=resource.get("spanhouse.agent.address", ""),
         os=resource.get("os.type", ""),
-        version=resource.get("service.version", ""),
-        capabilities=parse_capabilities(resource.get("spanhouse.agent.capabilities", "")),
+        version=version,
+        capabilities=parse_capabilities(resource.get("spanhouse.agent.capabilities", ""), version),
         interval=int(interval) if interval.isdecimal() and len(interval) < 10 else _DEFAULT_INTERVAL,
         collector=checks.get("collector", ""),
         checks_version=checks.get("version", ""),

@@ -40,7 +40,7 @@ def test_fingerprint_covers_only_what_is_probed():
     edits = [{}, NEW, {"body": "a"}, {"body": "b"}, {"headers": {"X-Key": "a"}}, {"expect": {"body": "ok"}}]
     assert len({fingerprint(OLD | keys) for keys in edits}) == len(edits)
     other_keys = {"labels": {"team": "web"}, "interval": "5s", "service": "a", "public": True, "method": "GET"}
-    # Members of different releases must agree on this number.
+    # Stored results have this number, so it must survive an upgrade.
     assert fingerprint(OLD | other_keys) == fingerprint(OLD) == 711400451
 
 
@@ -89,9 +89,8 @@ async def test_certificate_is_that_of_the_present_target(site):
 @pytest.mark.slow
 @pytest.mark.parametrize("meanwhile", [OLD, None], ids=["edited", "deleted"])
 async def test_results_without_a_fingerprint_are_recognized_by_their_time(site, meanwhile):
-    old_offset, new_offset = define(OLD).offset / 1000, define(NEW).offset / 1000
     await edit(site, 0, OLD)
-    site.report("eu", {old_offset: "up", 60 + old_offset: "up", 90 + new_offset: "down"})
+    site.report("eu", {0: "up", 30: "up", 100: "down"})
     assert (await site.state(30)).state == "up"
     await edit(site, 35, meanwhile)
     await edit(site, 40, NEW)

@@ -16,6 +16,7 @@ from starlette.requests import Request
 pytestmark = pytest.mark.anyio
 
 NOW = 1_800_000_000_000
+TYPES = frozenset({"ping", "tcp"})
 MANY_CHECKS = "checks:\n" + "".join(f"  c{number}: {{ping: a}}\n" for number in range(200))
 
 
@@ -38,16 +39,16 @@ class Collector:
         self.path.write_text(text)
         await self.catalogue.refresh()
 
-    async def get(self, query, etag="", tenant="default", group=None):
+    async def get(self, query, etag="", tenant="default", group=None, user_agent=""):
         if isinstance(query, Agent):
             identity = {"agent": query.id, "location": query.location, "zone": query.zone}
-            query = urlencode(identity | {"capabilities": ",".join(query.capabilities or ())})
-        headers = [(b"if-none-match", etag.encode())]
+            query = urlencode(identity | {"capabilities": ",".join(query.capabilities)})
+        headers = [(b"if-none-match", etag.encode()), (b"user-agent", user_agent.encode())]
         scope = {"type": "http", "path": "/checks", "query_string": query.encode(), "headers": headers}
         return await self.assignments.respond(Request(scope), tenant, group)
 
-    async def checks(self, agent):
-        return {check["name"]: check for check in json.loads((await self.get(agent)).body)["checks"]}
+    async def checks(self, agent, **options):
+        return {check["name"]: check for check in json.loads((await self.get(agent, **options)).body)["checks"]}
 
     async def runners(self, agents):
         """Return the ids of the agents that run each check, or that watch each peer."""
@@ -64,7 +65,7 @@ def start(shared_store, tmp_path):
 
 
 def create_agents(count, location="eu", **fields):
-    fields = {"location": location, "last_report": NOW, "address": "127.0.0.1"} | fields
+    fields = {"location": location, "last_report": NOW, "address": "127.0.0.1", "capabilities": TYPES} | fields
     return [Agent(id=f"{location}{fields.get('zone', '')}-{number}", **fields) for number in range(count)]
 
 
@@ -109,7 +110,8 @@ async def test_new_agent_gets_the_same_checks_before_and_after_its_first_report(
 
 async def test_locations_and_pauses_limit_the_checks(start):
     collector = start("checks: {a: {ping: a}, b: {ping: a, locations: [us, ap]}, c: {ping: a, paused: true}}")
-    assert [list(await collector.checks(f"agent=1&location={name}")) for name in ("eu", "us")] == [["a"], ["a", "b"]]
+    queries = [f"agent=1&location={name}&capabilities=ping" for name in ("eu", "us")]
+    assert [list(await collector.checks(query)) for query in queries] == [["a"], ["a", "b"]]
     assert json.loads((await collector.get("agent=1&location=eu", tenant="other")).body)["checks"] == []
 
 
@@ -219,7 +221,7 @@ async def test_invalid_parameters_are_rejected(start, query, detail):
 
 @pytest.mark.slow
 def test_hundreds_of_agents_share_their_peers_evenly():
-    members = [Member(f"node-{number}", "eu", "", f"zone-{number % 3}", "127.0.0.1") for number in range(500)]
+    members = [Member(f"node-{number}", "eu", "", f"zone-{number % 3}", "127.0.0.1", TYPES) for number in range(500)]
     shares = PeerShares(Peers(), members, members)
     pairs = [(watcher, peer) for watcher in members for peer in shares.of(watcher)]
     assert Counter(peer for _, peer in pairs) == dict.fromkeys(members, 3)
@@ -245,29 +247,26 @@ async def test_member_is_stale_without_a_primary_or_behind_another_member(start,
 
 
 @pytest.mark.parametrize(
-    ("parameter", "names"),
+    ("capabilities", "user_agent", "names"),
     [
-        ("", ["gateway", "plain", "proxied"]),
-        ("&capabilities=http,future", ["plain"]),
-        ("&capabilities=http,proxy", ["plain", "proxied"]),
-        ("&capabilities=ping,proxy", ["gateway"]),
+        ("http,future", "spanhouse-agent/0.6.0", ["shop"]),
+        ("ping", "spanhouse-agent/0.10.0", ["gateway"]),
+        ("http,ping", "spanhouse-agent/1.0.0rc1", ["gateway", "shop"]),
+        ("http,ping", "spanhouse-agent/0.5.0", []),
+        ("http,ping", "a proxy", ["gateway", "shop"]),
+        ("", "a proxy", []),
     ],
 )
-async def test_agent_gets_only_checks_that_it_can_run(start, parameter, names):
-    collector = start("""
-        checks:
-          gateway: {ping: a, reference: true}
-          plain: {http: "http://a"}
-          proxied: {http: "http://a", proxy: "http://b:3128"}
-    """)
-    assert list(await collector.checks(f"agent=1&location=eu{parameter}")) == names
+async def test_agent_gets_only_checks_that_it_can_run(start, capabilities, user_agent, names):
+    collector = start("checks: {gateway: {ping: a, reference: true}, shop: {http: 'http://a'}}")
+    query = f"agent=1&location=eu&capabilities={capabilities}"
+    assert list(await collector.checks(query, user_agent=user_agent)) == names
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("capabilities", [frozenset({"ping", "tcp"}), None], ids=["reported", "earlier release"])
 @pytest.mark.parametrize("count", [1, 2, 4])
-async def test_checks_are_divided_among_the_agents_that_can_run_them(start, count, capabilities):
-    capable = create_agents(count, zone="a", capabilities=capabilities)
+async def test_checks_are_divided_among_the_agents_that_can_run_them(start, count):
+    capable = create_agents(count, zone="a")
     agents = capable + create_agents(8, zone="b", capabilities=frozenset({"tcp"}))
     runners = await start(MANY_CHECKS + "  a-port: {tcp: 'a:1'}", agents).runners(agents)
     assert len(runners.pop("a-port")) == 2
@@ -283,3 +282,9 @@ async def test_only_agents_that_may_ping_watch_by_ping(start, caplog):
     assert "no agent may ping" not in caplog.text
     assert await start("peers: {}", others).runners(others) == {}
     assert "no agent may ping" in caplog.text
+
+
+async def test_log_says_that_old_agents_watch_no_host(start, caplog):
+    agents = create_agents(3, capabilities=frozenset())
+    assert await start("peers: {by: 'tcp:22'}", agents).runners(agents) == {}
+    assert "no host is watched, because no agent can run checks; upgrade them" in caplog.text

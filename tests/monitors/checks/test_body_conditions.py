@@ -3,7 +3,7 @@
 import json
 
 import pytest
-from spanhouse_monitors.checks.definition import TYPES, StoredDefinition
+from spanhouse_monitors.checks.definition import StoredDefinition
 
 from tests.agent.checks.servers import attempt, replying, serving
 from tests.monitors.checks.definitions import define, error_of
@@ -56,10 +56,10 @@ def test_stream_is_read_until_it_matches():
 
 
 @pytest.mark.parametrize("key", ["body_excludes", "body_matches", "body_json"])
-def test_stored_condition_gives_a_type_that_older_agents_report_as_unsupported(key):
+def test_stored_condition_reaches_the_agent(key):
     stored = StoredDefinition.model_validate({"http": "http://shop", "expect": {key: "a == 1"}})
     assert StoredDefinition.model_validate_json(stored.to_json()) == stored
-    assert define(stored.to_json()[1:-1]).for_agent()["type"] not in TYPES
+    assert define(stored.to_json()[1:-1]).for_agent()["expect"][key]
 
 
 @pytest.mark.parametrize(

@@ -1,7 +1,6 @@
 """Proxies, client certificates and STARTTLS, from the checks file to the result of an agent."""
 
 import asyncio
-import json
 import socket
 import socketserver
 import ssl
@@ -10,10 +9,8 @@ from functools import partial
 import pytest
 import trustme
 from aiosmtpd.smtp import SMTP
-from spanhouse_agent.checks.check import Check as AgentCheck
-from spanhouse_monitors.checks.definition import TYPES
 
-from tests.agent.checks.servers import attempt, cause, replying, serving
+from tests.agent.checks.servers import cause, replying, serving
 from tests.monitors.checks.definitions import define, error_of, error_type, run
 from tests.monitors.checks.sites import ClientVerification, client_keys, proxy, website
 
@@ -226,28 +223,6 @@ def test_session_ends_in_order(
 def test_starttls_has_the_port_of_its_protocol():
     checks = ["tls: a, starttls: smtp", "tls: 'a:587', starttls: smtp", "tcp: 'a:1', tls: true, starttls: imap"]
     assert [define(keys).target for keys in checks] == ["a:25", "a:587", "a:1"]
-
-
-@pytest.mark.parametrize(
-    "keys",
-    [
-        {"tls": "a", "starttls": "smtp"},
-        {"tcp": "a:1", "proxy": "http://b:1"},
-        {"http": "https://a", "client_certificate": "${file:/a}"},
-        {"http": "https://a", "steps": [{"name": "a"}]},
-        {"http": "https://a", "expect": {"headers": "a exists", "body_excludes": "b"}},
-    ],
-)
-def test_new_key_gives_a_type_that_older_agents_report_as_unsupported(keys):
-    check = define(json.dumps(keys)[1:-1])
-    assert check.for_agent()["type"] not in (*TYPES, "http with body conditions")
-    assert AgentCheck.parse(check.for_agent()).type == check.type
-
-
-def test_feature_of_a_newer_collector_is_unsupported():
-    with website() as site:
-        assert attempt("http with steps, cache", site.url).failure.type == "unsupported"
-    assert site.requests == []
 
 
 @pytest.mark.parametrize(

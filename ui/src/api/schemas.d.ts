@@ -3115,7 +3115,7 @@ export type NodeAnswer = {
     os: string;
     /** Version of the agent. */
     version: string;
-    /** Types and features of checks that the agent reports it can run. */
+    /** Types of checks that the agent can run; none if it is too old. */
     capabilities: string[];
     /** Version of the checks that the agent runs. */
     checks_version: string;
@@ -3158,7 +3158,7 @@ export type NodeDetailAnswer = {
     os: string;
     /** Version of the agent. */
     version: string;
-    /** Types and features of checks that the agent reports it can run. */
+    /** Types of checks that the agent can run; none if it is too old. */
     capabilities: string[];
     /** Version of the checks that the agent runs. */
     checks_version: string;
