@@ -31,6 +31,7 @@ VERSION_TEMPLATES = {
     "pyproject.toml": ('\nversion = "{}"',),
 }
 CHANGELOG = "CHANGELOG.md"
+INTERFACE = "tests/compatibility/interface.json"
 
 # No suffixes: Python and Cargo spell them differently, and the server compares its version with the native module's.
 _VERSION = re.compile(r"(0|[1-9][0-9]*)\.(0|[1-9][0-9]*)\.(0|[1-9][0-9]*)")
@@ -54,7 +55,7 @@ def release(root: Path, version: str, today: date) -> None:
     files = replace_versions(root, version)
     files[CHANGELOG] = date_changelog((root / CHANGELOG).read_text("utf-8"), version, today)
     print("Starting a server to record the interface", flush=True)
-    files[f"tests/compatibility/{tag}.json"] = _run(root, sys.executable, "-m", "tests.compatibility.interface")
+    files[INTERFACE] = _run(root, sys.executable, "-m", "tests.compatibility.interface")
 
     # Recording takes a while, and the new texts would overwrite the edits of that time.
     if _read_clean_head(root) != head:
@@ -111,7 +112,7 @@ def _read_clean_head(root: Path) -> str:
 
 def _commit_and_tag(root: Path, files: dict[str, str], version: str, head: str) -> None:
     tag = f"v{version}"
-    originals = {path: (root / path).read_bytes() for path in files if (root / path).exists()}
+    originals = {path: (root / path).read_bytes() for path in files}
     try:
         for path, text in files.items():
             (root / path).write_text(text, "utf-8")
@@ -120,11 +121,8 @@ def _commit_and_tag(root: Path, files: dict[str, str], version: str, head: str) 
         _run(root, "git", "tag", "--annotate", f"--message=Spanhouse {version}", tag)
     except BaseException:
         # The files are restored without git, which may be what fails.
-        for path in files:
-            if path in originals:
-                (root / path).write_bytes(originals[path])
-            else:
-                (root / path).unlink(missing_ok=True)
+        for path, content in originals.items():
+            (root / path).write_bytes(content)
         # An interruption can arrive after git has written the tag.
         if _run(root, "git", "tag", "--list", "--points-at=HEAD", tag):
             _run(root, "git", "tag", "--delete", tag)

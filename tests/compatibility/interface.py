@@ -1,6 +1,6 @@
-"""What users of a release rely on: commands, options, routes, metrics and Python names, as one JSON document.
+"""What the manual shows: commands, options, routes, metrics and Python names, as one JSON document.
 
-`python -m tests.compatibility.interface` prints that of the checkout, and `make release` records it as TAG.json.
+`python -m tests.compatibility.interface` prints that of the checkout, and `make release` saves it as interface.json.
 """
 
 import inspect
@@ -10,44 +10,41 @@ import re
 import subprocess
 import sys
 import tempfile
-from dataclasses import is_dataclass
 from functools import cache
 from importlib import import_module
 from importlib.metadata import entry_points
 from pathlib import Path
 
 import click
-from pydantic import BaseModel
+from annotationlib import Format
 from spanhouse_agent.command.options import OPTIONS as AGENT_OPTIONS
 from spanhouse_cli.main import main
 
 from tests.support.command import running_server
 
-# Their exports are recorded with members and arguments.
-PACKAGES = (
+# The modules that the manual tells users to import.
+MODULES = (
     "spanhouse_alerting.analysis",
-    "spanhouse_calls",
+    "spanhouse_alerting.delivery.exchange",
+    "spanhouse_alerting.delivery.http",
+    "spanhouse_alerting.delivery.message",
+    "spanhouse_alerting.files.integrations",
     "spanhouse_client",
-    "spanhouse_collector",
-    "spanhouse_demo",
     "spanhouse_instrumentation.measuring",
     "spanhouse_instrumentation.peers",
-    "spanhouse_query",
-    "spanhouse_storage",
+    "spanhouse_instrumentation.privacy.logs",
+    "spanhouse_instrumentation.privacy.setup",
+    "spanhouse_instrumentation.settings",
 )
-# The same for names that plug-ins import or that the documentation shows.
-NAMES = (
-    "spanhouse_alerting.delivery.exchange.DeliveryError",
-    "spanhouse_alerting.delivery.message.Message",
-    "spanhouse_alerting.files.integrations.Integration",
-    "spanhouse_instrumentation.privacy.logs.CensoringLogProcessor",
-)
-# Of the packages below these, only the exported names are recorded.
-PARENT_PACKAGES = ("spanhouse_alerting", "spanhouse_collector", "spanhouse_query", "spanhouse_storage")
+# The manual shows the members of these results without naming their classes.
+RESULT_CLASSES = {"Arrival", "ClockOffset", "Rows", "TemporarySpanhouse", "Trace"}
+CHAPTERS = ("start", "guides", "operate", "reference")
+# The manual links to it as the example of a plug-in.
+EXAMPLE_RECEIVER = "spanhouse_alerting.receivers.teams"
 
 
 def interface():
-    """Return the names of the public interface by category."""
+    """Return the names that the checkout offers, by category. The manual shows only some of its Python names."""
     with (
         tempfile.TemporaryDirectory() as folder,
         running_server("up", Path(folder) / "data") as running,
@@ -62,7 +59,7 @@ def interface():
         "entry points": sorted(_entry_points()),
         "routes": sorted(_routes(described)),
         "metrics": sorted(re.findall(r"^# TYPE (spanhouse\S+ \S+)", metrics, re.MULTILINE)),
-        "python": sorted(set(_python_names())),
+        "python": sorted({name for module in MODULES for name in _python_names(module)}),
     }
 
 
@@ -121,41 +118,46 @@ def _routes(described):
                 yield f"{method.upper()} {path} {parameter['in']} {parameter['name']}"
 
 
-def _python_names():
-    for path in (*NAMES, *(name for package in PACKAGES for name in _exports(package))):
-        module, _, name = path.rpartition(".")
-        value = getattr(import_module(module), name)
-        yield from _arguments(path, value)
-        if inspect.isclass(value):
-            yield from _members(path, value)
-    for parent in PARENT_PACKAGES:
-        directory = Path(import_module(parent).__file__).parent
-        for file in directory.glob("*/**/__init__.py"):
-            yield from _exports(".".join(file.parent.relative_to(directory.parent).parts))
+def select_shown_names():
+    """Return the Python names whose parts all occur in the code of the pages that name their module.
+
+    `spanhouse_client.Spanhouse.traces(limit)` needs the words `Spanhouse`, `traces` and `limit`.
+    """
+    pages = [page.read_text("utf-8") for chapter in CHAPTERS for page in Path("docs", chapter).rglob("*.md")]
+    samples = [" ".join(re.findall(r"```.*?```|`.*?`", page, re.DOTALL)) for page in pages]
+    samples.append(inspect.getsource(import_module(EXAMPLE_RECEIVER)))
+    names = set()
+    for module in MODULES:
+        words = {word for code in samples if module in code for word in re.findall(r"\w+", code)}
+        for name in _python_names(module):
+            if (words | RESULT_CLASSES).issuperset(re.findall(r"\w+", name.removeprefix(module))):
+                names.add(name)
+    return sorted(names)
 
 
-def _exports(package):
-    module = import_module(package)
-    public = getattr(module, "__all__", None) or [
-        name for name, value in vars(module).items() if getattr(value, "__module__", "") == package and name[0] != "_"
-    ]
-    return [f"{package}.{name}" for name in public]
+def _python_names(module):
+    """Yield the exports of a module, with their members and arguments."""
+    members = vars(import_module(module))
+    defined = (name for name, value in members.items() if getattr(value, "__module__", "") == module)
+    for name in members.get("__all__") or (name for name in defined if name[0] != "_"):
+        yield from _arguments(f"{module}.{name}", members[name])
+        if inspect.isclass(members[name]):
+            yield from _members(f"{module}.{name}", members[name])
 
 
-def _members(path, own):
-    if is_dataclass(own):
-        yield from (f"{path}.{field}" for field in own.__dataclass_fields__ if field[0] != "_")
-    foreign_base = BaseModel if issubclass(own, BaseModel) else Exception
-    for name in dir(own):
-        if name[0] != "_" and name not in dir(foreign_base):
-            yield from _arguments(f"{path}.{name}", getattr(own, name, None))
+def _members(path, cls):
+    for base in cls.__mro__:
+        if base.__module__.startswith("spanhouse_"):
+            for name in (*vars(base), *inspect.get_annotations(base, format=Format.STRING)):
+                if name[0] != "_":
+                    yield from _arguments(f"{path}.{name}", getattr(cls, name, None))
 
 
 def _arguments(path, value):
     yield path
     if callable(value):
         try:
-            parameters = inspect.signature(value).parameters
+            parameters = inspect.signature(value, annotation_format=Format.STRING).parameters
         except (TypeError, ValueError):
             return
         for name in parameters:
@@ -164,5 +166,5 @@ def _arguments(path, value):
 
 
 if __name__ == "__main__":
-    json.dump(interface(), sys.stdout, indent=1)
+    json.dump(interface() | {"python": select_shown_names()}, sys.stdout, indent=1)
     print()

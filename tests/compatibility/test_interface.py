@@ -1,4 +1,4 @@
-"""What an earlier release offered is still there."""
+"""What the manual of the last release shows is still there."""
 
 import json
 from pathlib import Path
@@ -9,18 +9,13 @@ from tests.compatibility.interface import interface
 
 pytestmark = [pytest.mark.slow, pytest.mark.enumerates]
 
-RECORDED = sorted(Path(__file__).parent.glob("*.json"))
 
+def test_checkout_offers_all_recorded_names():
+    recorded, offered = json.loads(Path(__file__).with_name("interface.json").read_text()), interface()
 
-@pytest.fixture(scope="module")
-def offered():
-    return interface()
+    missing = [
+        f"{category}: {name}" for category in offered for name in recorded[category] if name not in offered[category]
+    ]
 
-
-@pytest.mark.parametrize("record", RECORDED, ids=lambda path: path.stem)
-def test_interface_of_earlier_commit_is_complete(record, offered):
-    earlier = json.loads(record.read_text())
-    missing = {kind: sorted(set(names) - set(offered[kind])) for kind, names in earlier.items()}
-
-    assert len(earlier["routes"]) > 100
-    assert {kind: names for kind, names in missing.items() if names} == {}
+    assert all(recorded.values())
+    assert missing == [], "to remove a name on purpose, delete it from interface.json and add an upgrade step"

@@ -1,11 +1,14 @@
 """The answers to the routes in routes.txt."""
 
+import re
 from pathlib import Path
 from urllib.parse import quote, unquote, urlencode
 
+from spanhouse_runtime.durations import parse_duration_ns
+from spanhouse_runtime.units import HOUR_NS
+
+from tests.engines.comparison import compare, read_json
 from tests.support.spans import SECOND
-from tests.system.earlier_answers.comparison import compare, read_json
-from tests.system.earlier_answers.requests import resolve
 
 # These describe the process or the present, whatever range is requested.
 _NOT_COMPARED = (
@@ -13,6 +16,7 @@ _NOT_COMPARED = (
     *("/api/v1/services/shop/health", "/api/v1/metrics/trend", "/api/v1/instrumentation"),
     *("/api/v1/checks", "/api/v1/insights", "/api/v1/insights/overview"),
 )
+_DEFAULT_TIMES = {"from": HOUR_NS, "to": 0, "start": HOUR_NS, "end": 0, "time": 0}
 
 
 def find_failing_routes(server, trace_id, now):
@@ -29,7 +33,7 @@ def read_answers(server, trace_id, end, sent_at):
     """Return the answer of each route for ranges with this end. sent_at: precedes all data's arrival."""
     openapi, answers = server.get_json("/openapi.json"), {}
     for route, expected in _read_routes(trace_id, end):
-        path, parameters = resolve(unquote(route), openapi, end)
+        path, parameters = _resolve(unquote(route), openapi, end)
         status, body = server.get(f"{path}?{urlencode(parameters)}")
         assert status == 200, (route, body)
         assert expected.encode() in body, (route, body)
@@ -52,3 +56,23 @@ def _read_routes(trace_id, now):
         if line and not line.startswith("#"):
             expected, _, route = line.replace("TRACE", trace_id).partition(" ")
             yield route.strip().replace("RANGE", f"start={end - 3 * 3600}&end={end}"), expected
+
+
+def _resolve(request, openapi, now):
+    """Return the path and the parameters of a request, with all times relative to `now` instead of the clock."""
+    path, _, query = request.partition("?")
+    parameters = [tuple(pair.split("=", 1)) for pair in re.split(r"&(?=[\w.\[\]]+=)", query) if pair]
+    unset = _parameter_names(path, openapi) - {name for name, _ in parameters}
+    parameters += [(name, f"now-{before}ns") for name, before in _DEFAULT_TIMES.items() if name in unset]
+
+    def fix(value):
+        match = re.fullmatch(r"now(?:-(\w+))?", value)
+        return str((now - parse_duration_ns(match[1] or "0s")) // SECOND) if match else value
+
+    return path, [(name, fix(value)) for name, value in parameters]
+
+
+def _parameter_names(path, openapi):
+    templates = [template for template in openapi["paths"] if re.fullmatch(re.sub("{.+?}", "[^/]+", template), path)]
+    template = min(templates, key=lambda template: template.count("{"))
+    return {parameter.get("name") for parameter in openapi["paths"][template]["get"].get("parameters", ())}

@@ -19,7 +19,7 @@ NEXT = "99.10.0"
 TODAY = date(2030, 2, 3)
 CHANGELOG = "# Changelog\n\n## Unreleased\n\n- Größe.\n\n## 0.1.0 (2026-12-27)\n\n- Traces.\n"
 RECORDER = "tests/compatibility/interface.py"
-RECORD = f"tests/compatibility/v{NEXT}.json"
+RECORD = "tests/compatibility/interface.json"
 # These have the versions of measurements, dependencies and test data, which may equal the current one.
 OTHER_VERSIONS = ("benchmarks/results", "constraints*", "*/package*.json", "native/Cargo.lock", "tests", "*.test.ts*")
 
@@ -63,7 +63,7 @@ def assert_fails_without_changes(root, message, version=NEXT):
 
 @pytest.fixture
 def files(tmp_path):
-    for path in (*VERSION_TEMPLATES, RECORDER, "tools/release.py", ".gitignore"):
+    for path in (*VERSION_TEMPLATES, RECORDER, RECORD, "tools/release.py", ".gitignore"):
         (tmp_path / path).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(ROOT / path, tmp_path / path)
     (tmp_path / "CHANGELOG.md").write_text(CHANGELOG, "utf-8")
@@ -129,7 +129,8 @@ def test_changelog_needs_changes_for_this_version(text):
 @pytest.mark.slow
 def test_release_is_one_commit_with_an_annotated_tag(checkout):
     shutil.copytree(ROOT / "tests/support", checkout / "tests/support")
-    shutil.copytree(ROOT / "docs/reference", checkout / "docs/reference")
+    shutil.copytree(ROOT / "docs", checkout / "docs")
+    (checkout / RECORD).write_text("{}")
     commit(checkout, RECORDER, (ROOT / RECORDER).read_text("utf-8"))
 
     result = run_release(checkout)
@@ -140,7 +141,10 @@ def test_release_is_one_commit_with_an_annotated_tag(checkout):
     assert set(git(checkout, "diff", "--name-only", "HEAD~").split()) == {*VERSION_TEMPLATES, "CHANGELOG.md", RECORD}
     assert read_version(checkout) == NEXT
     assert f"\n## {NEXT} (20" in (checkout / "CHANGELOG.md").read_text("utf-8")
-    assert "GET /api/v1/services" in json.loads((checkout / RECORD).read_text())["routes"]
+    record = json.loads((checkout / RECORD).read_text())
+    assert "GET /api/v1/services" in record["routes"]
+    assert "spanhouse_client.expect_latency(below)" in record["python"]
+    assert "spanhouse_client.Trace.has_shape" not in record["python"]  # the manual does not show it
 
 
 @pytest.mark.slow

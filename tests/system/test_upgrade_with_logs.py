@@ -98,7 +98,7 @@ def read_definitions(server):
     return {
         "receivers": [receiver for receiver in receivers if receiver["source"] == "api"],
         "rule": rules["Backlog"]["expr"],
-        # Each release writes its own PromQL for these. `earlier_answers` compares the results.
+        # Each release writes its own PromQL for these.
         "simple rules": {name: rules[name]["definition"] for name in ("Slow stock", "Long")},
         "threshold": rules["HostCpuHigh"]["threshold"],
         "slos": {slo["name"]: {key: slo[key] for key in SLO_KEYS} for slo in server.get_json("/api/v1/slos")["slos"]},

@@ -52,7 +52,7 @@ def compare(earlier, later, path):
         yield Difference(path, earlier, later)
 
 
-def compare_members(earlier, later, path):
+def _compare_members(earlier, later, path):
     """Yield the differences between two sets of named things. Here an additional one is a difference."""
     for name in earlier | later:
         yield from compare(earlier.get(name, MISSING), later.get(name, MISSING), f"{path}[{name}]")
@@ -63,12 +63,12 @@ def _compare_lists(earlier, later, path):
     fields = [field for field in _IDENTIFIERS if field in first] if isinstance(first, dict) else []
     named = [{_identify(element, fields): element for element in elements} for elements in (earlier, later)]
     if fields and list(map(len, named)) == [len(earlier), len(later)]:
-        yield from compare_members(*named, path)
+        yield from _compare_members(*named, path)
         orders = [[name for name in own if name in other] for own, other in (named, named[::-1])]
         if orders[0] != orders[1] and fields != ["metric"]:  # PromQL and LogQL define no order of series
             yield Difference(f"{path} (order)", *orders)
     elif len(earlier) == len(later):
-        yield from compare_members(dict(enumerate(earlier)), dict(enumerate(later)), path)
+        yield from _compare_members(dict(enumerate(earlier)), dict(enumerate(later)), path)
     else:
         yield Difference(path, earlier, later)
 
