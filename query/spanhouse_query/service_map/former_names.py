@@ -33,7 +33,7 @@ class Renaming(NamedTuple):
 def list_renamings(node_names: NodeNames) -> tuple[Renaming, ...]:
     queues, databases = name_queues(node_names.qualified), display_names(node_names.databases)
     taken = {*queues.values(), *databases.values()}
-    # Until 0.3.0, one node had the calls of these names, even if another node has that name today.
+    # One node had the calls of these names until a broker or database told them apart. Another may have the name now.
     pairs = {(split_queue(current)[0], current) for current in queues.values()}
     unjoined = display_names(node_names.databases, joins_unnamed=False)
     pairs |= {(unjoined[stored], current) for stored, current in databases.items()}
