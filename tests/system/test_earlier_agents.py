@@ -17,6 +17,7 @@ from tests.support.polling import eventually
 pytestmark = pytest.mark.slow
 
 COMMITS = {"0.3.0": FOURTH_COMMIT, "0.5.0": SIXTH_COMMIT, "0.6.0": SEVENTH_COMMIT}
+OLDEST = f"{OLDEST_AGENT}.0"
 PRINT_KEYS = """
 from dataclasses import fields
 from spanhouse_agent.checks.check import Check, Expectations
@@ -71,9 +72,9 @@ def test_too_old_agent_gets_no_check_and_the_server_says_why(server, version, tm
 
 
 def test_oldest_agent_runs_the_whole_check(server, tmp_path):
-    with running_earlier_agent(server, OLDEST_AGENT, tmp_path):
-        eventually(lambda: read_checks_of_agent(server, OLDEST_AGENT) == [("synchronized", "")])
-        location = wait_for_error(server, OLDEST_AGENT)
+    with running_earlier_agent(server, OLDEST, tmp_path):
+        eventually(lambda: read_checks_of_agent(server, OLDEST) == [("synchronized", "")])
+        location = wait_for_error(server, OLDEST)
     assert (location["state"], location["error"]) == ("down", "status")
     assert location["message"].startswith("step 'lost'")
 
@@ -84,7 +85,7 @@ def test_oldest_agent_knows_all_keys_of_checks(tmp_path):
         command = [sys.executable, "-c", PRINT_KEYS]
         return set(subprocess.check_output(command, env=os.environ | variables, cwd=tmp_path, text=True).split())
 
-    source = extract_earlier_source(tmp_path / "source", COMMITS[OLDEST_AGENT])
+    source = extract_earlier_source(tmp_path / "source", COMMITS[OLDEST])
     new_keys = list_keys() - list_keys(PYTHONPATH=source)
 
     assert new_keys == set(), "older agents would ignore these keys; let `Check.needs` name a capability for them"

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 type Capabilities = frozenset[str]
 """The types of checks that an agent can run."""
 
-OLDEST_AGENT = "0.6.0"
+OLDEST_AGENT = "0.6"
 """The first release whose agent knows all keys of checks, and reports its state."""
 
 _MISSED_REPORTS = 3
@@ -27,7 +27,7 @@ def parse_capabilities(text: str, version: str) -> Capabilities:
 
 
 def _parse_release(version: str) -> tuple[int, ...]:
-    match = re.match(r"([0-9]{1,9})\.([0-9]{1,9})\.([0-9]{1,9})", version)
+    match = re.match(r"([0-9]{1,9})\.([0-9]{1,9})", version)
     return tuple(map(int, match.groups())) if match else ()
 
 

@@ -52,7 +52,7 @@ def nodes(site):
 
 def test_token_acts_only_for_its_host(site, secret):
     def get_checks(query):
-        return site.server.get(f"/checks?{query}", "otlp_http", bearer(secret))
+        return site.server.get(f"/checks?{query}&capabilities=http,ping,tcp", "otlp_http", bearer(secret))
 
     for location in ("eu", "us"):
         check = {"tcp": site.server.addresses["http"], "writes": f"secret-{location}", "locations": [location]}

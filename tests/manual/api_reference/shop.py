@@ -109,7 +109,7 @@ def _report_pod(now):
 
 def _describe_agent(name):
     place = {"spanhouse.agent.location": "paris", "spanhouse.agent.coordinates": "48.86,2.35"}
-    return {"service.instance.id": name, "host.name": name, **place}
+    return {"service.instance.id": name, "host.name": name, "spanhouse.agent.capabilities": "http", **place}
 
 
 def _report_host(name, at):

@@ -12,7 +12,7 @@ from spanhouse_monitors.nodes.agent import Agent, parse_capabilities
         ([("tcp", "0.6.0"), ("http", "0.6.0")], None),
         ([("http", "0.5.0"), ("http", "0.6.0")], None),
         ([("http", "0.5.0"), ("tcp", "0.6.0")], "supports http: upgrade or reinstall the agent"),
-        ([("http", "0.5.0"), ("", "0.3.0")], "can run checks: upgrade them to 0.6.0 or newer"),
+        ([("http", "0.5.0"), ("", "0.3.0")], "can run checks: upgrade them to 0.6 or newer"),
     ],
 )
 def test_reason_names_what_the_live_agents_lack(reports, expected):
