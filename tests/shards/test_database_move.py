@@ -17,7 +17,7 @@ from spanhouse_storage import (
     migrate,
     open_store,
 )
-from spanhouse_storage.cluster_admin.database_move import checks, move_database
+from spanhouse_storage.database_move import checks, move_database
 
 from tests.collector.minute_rollups import create_rollup, minutes_ago
 from tests.support.command import invoke_command

@@ -3,7 +3,7 @@ from contextlib import closing
 import anyio
 import pytest
 from spanhouse_storage import EmbeddedConfig, StoreConfig, StoreError, lease_keepers, open_store
-from spanhouse_storage.cluster_admin.database_move.leadership import Leadership
+from spanhouse_storage.database_move.leadership import Leadership
 from spanhouse_storage.lease_keepers import LEASE_LIMITS, BlockingLeaseKeeper, LeaseKeeper
 from spanhouse_storage.leases import HOLD_SECONDS
 

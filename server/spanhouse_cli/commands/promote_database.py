@@ -11,7 +11,7 @@ from spanhouse_cli.errors import CommandError
 def promote_database(settings: Settings, old: str) -> None:
     from spanhouse_server.component_config import store_config
     from spanhouse_storage import StoreError, open_store
-    from spanhouse_storage.cluster_admin.database_move import move_database
+    from spanhouse_storage.database_move import move_database
 
     try:
         with closing(open_store(store_config(settings))) as store:

@@ -9,10 +9,10 @@ from collections.abc import Callable, Iterable
 import anyio
 
 from spanhouse_storage.cluster.layout import Layout
-from spanhouse_storage.cluster_admin.database_move import checks
-from spanhouse_storage.cluster_admin.database_move.leadership import Leadership
-from spanhouse_storage.cluster_admin.database_move.partitions import TableMove, create_records
 from spanhouse_storage.cluster_admin.growth import count_used_shards
+from spanhouse_storage.database_move import checks
+from spanhouse_storage.database_move.leadership import Leadership
+from spanhouse_storage.database_move.partitions import TableMove, create_records
 from spanhouse_storage.errors import StoreError
 from spanhouse_storage.lease_keepers import BlockingLeaseKeeper
 from spanhouse_storage.migrations import check_schema

@@ -3,7 +3,7 @@
 import time
 from collections.abc import Callable
 
-from spanhouse_storage.cluster_admin.database_move.partitions import STAGING_PREFIX
+from spanhouse_storage.database_move.partitions import STAGING_PREFIX
 from spanhouse_storage.errors import SchemaError, StoreError
 from spanhouse_storage.sql import identifier
 from spanhouse_storage.store import Store
