@@ -1,4 +1,4 @@
-"""The HTTP clients with which the server calls other servers.
+"""The HTTP clients with which the server and its commands call other servers.
 
 They follow no redirects, and use only the proxy that they are given. The library is imported with the first client.
 """
@@ -32,13 +32,18 @@ class ResponseTooLarge(Exception):
 
 
 def create_client(
-    url: str, *, tls: TlsFactory | None = None, proxy: str = "", proxy_headers: Mapping[str, str] | None = None
+    url: str,
+    *,
+    tls: TlsFactory | None = None,
+    proxy: str = "",
+    proxy_headers: Mapping[str, str] | None = None,
+    local_address: str | None = None,
 ) -> httpx2.Client:
     """Return a client for the server of a URL. Raises InvalidProxy, and the errors of `tls`.
 
     tls: only called if the server or the proxy needs it. By default, the system's certificate authorities are trusted.
     """
-    transport = httpx2.HTTPTransport(**_transport_options(url, tls, proxy, proxy_headers))
+    transport = httpx2.HTTPTransport(local_address=local_address, **_transport_options(url, tls, proxy, proxy_headers))
     return httpx2.Client(transport=transport, headers=_HEADERS)
 
 

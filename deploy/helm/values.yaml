@@ -3,7 +3,8 @@ image:
   tag: ""  # by default, the version of the chart. Quote a tag such as "1.10", which YAML would read as 1.1
   pullPolicy: IfNotPresent
 imagePullSecrets: []
-kubectlImage: ""  # replaces the official image of kubectl, with which an upgrade stops the old collectors and query services
+# Replaces the official image of kubectl, with which an upgrade stops the old collectors and query services.
+kubectlImage: ""
 
 # These change the names of all objects. Set them at the installation, because a renamed pod gets a new volume.
 nameOverride: ""

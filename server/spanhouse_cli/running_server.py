@@ -1,19 +1,18 @@
-"""HTTP requests of commands to a running Spanhouse.
+"""HTTP requests of commands to a running Spanhouse."""
 
-They use the standard library, because importing httpx2 would add half to the time of a short command.
-"""
-
-import http.client
 import os
-import ssl
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
+lazy import ssl
 
+from spanhouse_runtime.http_client import create_client, describe_failure
 from spanhouse_server import runtime_file
 from spanhouse_server.configuration.address import Address, parse_address
 from spanhouse_server.configuration.loading import Configuration
 from spanhouse_server.configuration.sources import TOKEN_VARIABLE
+lazy import httpx2
 
 from spanhouse_cli.errors import CommandError, InvalidConfiguration, not_running
 
@@ -48,39 +47,48 @@ class Server:
 
         on_event: gets each line of a successful response when it arrives, which leaves the body empty.
         """
-        connection = self._connect(timeout)
         credentials = {"Authorization": f"Bearer {self.token}"} if self.token else {}
-        try:
-            connection.request(method, path, body, {**credentials, **(headers or {})})
-            response = connection.getresponse()
-            if on_event and response.status == 200:
-                for line in response:
-                    on_event(line)
-            return response.status, response.read()
-        except (OSError, http.client.HTTPException) as error:
-            reason = "the response is not HTTP"
-            if isinstance(error, OSError):
-                reason = error.strerror or str(error) or type(error).__name__
-            raise CommandError(
-                f"no Spanhouse answers at {self.url} ({reason}). Start one with `spanhouse up`, or select another one "
-                "with --http or --data-dir"
-            ) from error
-        finally:
-            connection.close()
-
-    def _connect(self, timeout: float) -> http.client.HTTPConnection:
-        host, port = self.address.host, self.address.port
         # The owner token only counts from loopback, also if the server listens on another address of this machine.
-        source = ("::1" if ":" in host else "127.0.0.1", 0) if self.is_owner else None
-        if self.certificate is None:
-            return http.client.HTTPConnection(host, port, timeout, source)
+        source = ("::1" if ":" in self.address.host else "127.0.0.1") if self.is_owner else None
+        try:
+            with (
+                create_client(self.url, tls=self._trust_certificate, local_address=source) as client,
+                client.stream(
+                    method,
+                    self.url,
+                    content=body,
+                    headers={**credentials, **(headers or {})},
+                    timeout=timeout,
+                    extensions={"target": path.encode()},  # in a URL, the name `..` would select another path
+                ) as response,
+            ):
+                if not (on_event and response.status_code == 200):
+                    return response.status_code, response.read()
+                _report_lines(response, on_event)
+                return response.status_code, b""
+        except (httpx2.HTTPError, httpx2.InvalidURL) as error:
+            raise CommandError(
+                f"no Spanhouse answers at {self.url} ({describe_failure(error)}). Start one with `spanhouse up`, or "
+                "select another one with --http or --data-dir"
+            ) from error
+
+    def _trust_certificate(self) -> ssl.SSLContext:
         try:
             context = ssl.create_default_context(cafile=self.certificate)
         except OSError as error:
             raise CommandError(f"cannot read {self.certificate} (tls_cert): {error.strerror or error}") from error
         context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
         context.check_hostname = False  # the address may not be in the certificate, which is trusted itself
-        return http.client.HTTPSConnection(host, port, timeout=timeout, source_address=source, context=context)
+        return context
+
+
+def _report_lines(response: httpx2.Response, on_event: Callable[[bytes], None]) -> None:
+    rest = b""
+    with suppress(httpx2.RemoteProtocolError):  # the caller notices that the last event is missing
+        for chunk in response.iter_bytes():
+            *lines, rest = (rest + chunk).split(b"\n")
+            for line in lines:
+                on_event(line + b"\n")
 
 
 def find_server(configuration: Configuration, *, prefers_token: bool = False) -> Server:

@@ -12,7 +12,8 @@ pytestmark = pytest.mark.slow
 
 SERVER_MODULES = {"spanhouse_server.server", "spanhouse_query", "spanhouse_collector", "spanhouse_alerting", "pydantic"}
 ENGINE_MODULES = {"spanhouse_storage", "clickhouse_connect", "chdb", "numpy"}
-ON_DEMAND_MODULES = {"httpx2", "authlib", "joserfc"}
+SIGN_IN_MODULES = {"authlib", "joserfc"}
+ON_DEMAND_MODULES = {"httpx2", *SIGN_IN_MODULES}
 
 
 @pytest.fixture(scope="module")
@@ -30,7 +31,7 @@ def test_client_imports_neither_the_server_nor_the_engine(server, arguments):
     imports = {line.split()[-1] for line in output.splitlines() if line.startswith("import time:")}
 
     assert "click" in imports
-    assert imports & (SERVER_MODULES | ENGINE_MODULES | ON_DEMAND_MODULES) == set()
+    assert imports & (SERVER_MODULES | ENGINE_MODULES | SIGN_IN_MODULES) == set()
 
 
 def test_server_that_calls_nobody_imports_no_http_client(tmp_path):

@@ -59,7 +59,7 @@ def test_response_that_is_not_http_is_not_printed():
         thread.start()
         result = invoke_command("status", f"--http={address}")
         thread.join()
-    assert result.stderr.startswith(f"Error: no Spanhouse answers at http://{address} (the response is not HTTP)")
+    assert result.stderr.startswith(f"Error: no Spanhouse answers at http://{address} (the response is incomplete or not HTTP)")
 
 
 @pytest.mark.slow
