@@ -556,10 +556,6 @@ export type CauseAnswer = {
     new_edges: NewEdgeAnswer[];
     /** Null if an older version did so. */
     determined: string | null;
-    /** Deprecated, and always false: another origin gets its own incident. */
-    outdated: boolean;
-    /** Deprecated, and always empty. */
-    later_event: string;
     /** Empty, like `lines`, unless this version has found it in traces. */
     headline: string;
     /** The parts of the summary. */
@@ -3119,7 +3115,7 @@ export type NodeAnswer = {
     os: string;
     /** Version of the agent. */
     version: string;
-    /** Types and features of checks that the agent reports it can run. */
+    /** Types of checks that the agent can run; none if it is too old. */
     capabilities: string[];
     /** Version of the checks that the agent runs. */
     checks_version: string;
@@ -3162,7 +3158,7 @@ export type NodeDetailAnswer = {
     os: string;
     /** Version of the agent. */
     version: string;
-    /** Types and features of checks that the agent reports it can run. */
+    /** Types of checks that the agent can run; none if it is too old. */
     capabilities: string[];
     /** Version of the checks that the agent runs. */
     checks_version: string;
