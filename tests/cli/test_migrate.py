@@ -2,12 +2,12 @@ import secrets
 from contextlib import closing
 
 import pytest
-from spanhouse_storage import DataDirectory, StoreConfig, known_migrations, open_store
+from spanhouse_storage import DataDirectory, StoreConfig, open_store
+from spanhouse_storage.versions import SCHEMA_VERSION
 
 from tests.support.command import run_command
 
-APPLIED = [f"Applied migration {migration.version} ({migration.name})." for migration in known_migrations()]
-UP_TO_DATE = f"The schema is up to date (version {known_migrations()[-1].version})."
+UP_TO_DATE = f"The schema is up to date (version {SCHEMA_VERSION})."
 
 
 @pytest.fixture(params=["embedded", "server"])
@@ -24,11 +24,11 @@ def store_flags(request, tmp_path):
 
 
 @pytest.mark.slow
-def test_migrations_are_applied_once(store_flags):
+def test_schema_is_created_once(store_flags):
     check = run_command("migrate", *store_flags, "--check")
     assert (check.returncode, check.stdout) == (1, "")
     assert "no Spanhouse schema yet" in check.stderr
-    assert run_command("migrate", *store_flags).stdout.splitlines() == [*APPLIED, UP_TO_DATE]
+    assert run_command("migrate", *store_flags).stdout.splitlines() == [UP_TO_DATE]
     for arguments in ([], ["--check"]):
         repeated = run_command("migrate", *store_flags, *arguments)
         assert (repeated.returncode, repeated.stdout.splitlines()) == (0, [UP_TO_DATE])

@@ -255,7 +255,7 @@ def test_request_with_too_many_spans_is_rejected(tmp_path):
 
 def test_first_start_logs_one_line_about_the_schema(server):
     assert server.log.count("created the database schema") == 1
-    assert "applied migration" not in server.log
+    assert "migrating the database" not in server.log
     assert "changed the retention" not in server.log
 
 

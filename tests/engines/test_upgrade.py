@@ -3,26 +3,21 @@
 import os
 import subprocess
 import sys
-import time
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 
 import pytest
 from spanhouse_storage import migrate
 
 from tests.engines.answers import QUIET, send
 from tests.engines.engine_server import EngineServer, python_path
-from tests.engines.traffic import MINUTE, SPANS_PER_ORDER, orders
+from tests.migrations.earlier_stores import DEFINITION, with_former_key
 from tests.support.command import run_command, running_server
 from tests.support.earlier_version import SIXTH_COMMIT, extract_earlier_source, provide_earlier_native
 from tests.support.effort import IS_RELEASE
-from tests.support.former_key import DEFINITION, with_former_key
-from tests.support.polling import eventually
 from tests.support.shard_servers import SHARD_DATABASE, ShardServers
 
 pytestmark = pytest.mark.timeout(600)
 
-SCHEMA = 39
-REPAIRED = "the stored spans no longer depend on the version of ClickHouse"
 MIXED = ("26.9", "newest")
 HISTORIES = [MIXED, ("26.9", "26.9"), ("newest", "newest")]
 each_history = pytest.mark.parametrize("engines", HISTORIES if IS_RELEASE else [MIXED], ids="+".join)
@@ -58,28 +53,21 @@ def written_directory(shop_data, earlier, engines, tmp_path):
     return tmp_path / "data"
 
 
-def upgraded(directory, *options, **environment):
-    return running_server("up", directory, *QUIET, *options, cold=True, PYTHONPATH=python_path("newest"), **environment)
-
-
-def wait_for_repair(server):
-    eventually(lambda: REPAIRED in server.log)
-    assert server.get_json("/api/v1/status")["store"]["warnings"] is None
-    assert [message for message in server.warnings if "repair" in message] == []
+def upgraded(directory, *options):
+    return running_server("up", directory, *QUIET, *options, cold=True, PYTHONPATH=python_path("newest"))
 
 
 @each_history
-def test_embedded_store_is_repaired(shop_data, written_directory, engines):
+def test_embedded_store_is_migrated(shop_data, written_directory):
     with upgraded(written_directory) as server:
-        wait_for_repair(server)
         shop_data.check(server)
 
-        assert ("rewriting day 1 of" in server.log) == ("newest" in engines)
+        assert "giving spans a new key" in server.log
         assert run_command("verify", f"--data-dir={written_directory}").returncode == 0
 
 
 @each_history
-def test_backup_is_restored_and_repaired(shop_data, written_directory, earlier_source, engines, tmp_path):
+def test_backup_is_restored_and_migrated(shop_data, written_directory, earlier_source, engines, tmp_path):
     command = [sys.executable, "-m", "spanhouse_cli", "backup", tmp_path / "old.zip", f"--data-dir={written_directory}"]
     subprocess.run(command, env={**os.environ, "PYTHONPATH": python_path(engines[-1], earlier_source)}, check=True)
 
@@ -87,29 +75,20 @@ def test_backup_is_restored_and_repaired(shop_data, written_directory, earlier_s
 
     assert result.returncode == 0, result.stderr
     with upgraded(tmp_path / "restored") as server:
-        wait_for_repair(server)
         shop_data.check(server)
 
 
 @each_history
-def test_server_is_repaired_beside_a_process_of_the_earlier_version(shop_data, earlier, engines, tmp_path):
+def test_server_is_migrated(shop_data, earlier, engines, tmp_path):
     for engine, requests in zip(engines, shop_data.halves, strict=True):
         with EngineServer(tmp_path / "engine", engine) as database, earlier(tmp_path / "old", *database.flags) as old:
             send(old, *requests)
-    with ExitStack() as stack:
-        database = stack.enter_context(EngineServer(tmp_path / "engine", "newest"))
-        old = stack.enter_context(earlier(tmp_path / "old", *database.flags))
-        server = stack.enter_context(upgraded(tmp_path / "new", *database.flags))
-        wait_for_repair(server)
+    with EngineServer(tmp_path / "engine", "newest") as database, upgraded(tmp_path / "old", *database.flags) as server:
         shop_data.check(server)
-
-        assert old.get(f"/api/v1/traces/{shop_data.trace_id}")[0] == 200
-        send(old, orders(time.time_ns() - MINUTE))
-        assert server.get_json("/api/v1/status")["store"]["spans"] == 7 * SPANS_PER_ORDER
 
 
 @each_history
-def test_shards_are_repaired_and_keep_their_spans(shop_data, earlier, engines, tmp_path, monkeypatch):
+def test_shards_are_migrated_and_keep_their_spans(shop_data, earlier, earlier_source, engines, tmp_path, monkeypatch):
     def use(engine):
         monkeypatch.setenv("PYTHONPATH", python_path(engine))
         for number in shards.numbers:
@@ -120,7 +99,7 @@ def test_shards_are_repaired_and_keep_their_spans(shop_data, earlier, engines, t
         sql = f"SELECT hex(span_id) FROM {SHARD_DATABASE}.spans_v2 WHERE tenant = 'default' ORDER BY ALL"
         return [shards.query(number, f"{sql} SETTINGS use_primary_key = 0") for number in shards.numbers]
 
-    with ShardServers(tmp_path / "shards", version=SCHEMA) as shards:
+    with ShardServers(tmp_path / "shards", source=earlier_source) as shards:
         for number in shards.numbers:
             ((definition,),) = shards.query(number, f"{DEFINITION.format(SHARD_DATABASE, 'spans_v2')} FORMAT TSVRaw")
             shards.query(number, with_former_key(definition))
@@ -132,10 +111,8 @@ def test_shards_are_repaired_and_keep_their_spans(shop_data, earlier, engines, t
         ids = read_ids()
         with shards.replicating_schema(), shards.open() as store:
             migrate(store)
-        second = shards.config_of(1).url
-        with upgraded(tmp_path / "new", *shards.flags, module="tests.engines.replicating", SECOND_SHARD=second) as new:
-            wait_for_repair(new)
-            shop_data.check(new)
+        with upgraded(tmp_path / "old", *shards.flags) as server:
+            shop_data.check(server)
 
         assert read_ids() == ids
         assert all(ids)

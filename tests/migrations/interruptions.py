@@ -6,7 +6,10 @@ from unittest import mock
 
 from spanhouse_storage import QueryPool, Store, migrate
 
-_DETAILS = re.compile(r"\s+|'[0-9a-f]{32}'")
+from tests.support.effort import IS_RELEASE
+
+# Each run repeats the statements before its kill. So only the tests of a release tell those apart that differ in names.
+_DETAILS = re.compile(r"\s+|'[0-9a-f]{32}'" if IS_RELEASE else r"(?<=.{150}).*|[^A-Z]", re.DOTALL)
 
 
 class Killed(BaseException):
@@ -18,7 +21,7 @@ def migrate_with_kills(store):
     changes = set()
 
     def kill_if_new(sql, parameters):
-        change = (_DETAILS.sub("", sql), str(parameters))
+        change = _DETAILS.sub("", f"{sql} {parameters}")
         if "leases (" not in sql and change not in changes:
             changes.add(change)
             raise Killed

@@ -46,11 +46,11 @@ def assert_refusal(server, user, message):
 
 def test_missing_privileges_are_named(tmp_path, last_release):
     users = {
-        "limited": grants("GRANT ALL ON *.*", "REVOKE DROP TABLE, CREATE VIEW ON *.*"),
+        "limited": grants("GRANT ALL ON *.*", "REVOKE DROP TABLE, INSERT ON *.*"),
         "blind": grants("GRANT ALL ON default.*", "GRANT TABLE ENGINE ON *"),
     }
     with earlier_server(tmp_path, last_release, **users) as server:
-        assert_refusal(server, "limited", "GRANT DROP TABLE, CREATE VIEW ON `default`")
+        assert_refusal(server, "limited", "GRANT INSERT, DROP TABLE ON `default`")
         assert_refusal(server, "blind", "GRANT SELECT ON system.parts")
 
 
@@ -69,7 +69,8 @@ def test_rows_that_the_migration_cannot_see_are_not_left_behind(tmp_path, last_r
 
 
 def test_hidden_spans_do_not_move_to_a_table_without_their_row_policy(tmp_path, last_release):
-    with earlier_server(tmp_path, last_release, guest=policies("spans")) as server:
+    with earlier_server(tmp_path, last_release, guest=policies("spans"), ordinary="") as server:
+        assert_refusal(server, "ordinary", "GRANT SHOW ROW POLICIES ON `default`")
         assert_refusal(server, "default", "first create these row policies on spans_v2 too, with the same names: guest")
 
 

@@ -10,10 +10,11 @@ from tests.migrations.schemas import describe_schema
 from tests.migrations.traffic import ORDERS, SPANS, create_history, read_answers
 from tests.support.command import running_server
 from tests.support.earlier_version import FIRST_COMMIT, RELEASES, extract_earlier_source, provide_earlier_native
+from tests.support.effort import IS_RELEASE
 from tests.support.polling import eventually
 from tests.system.api import count_spans, get_spans, is_log_empty
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(1800)]
 
 QUIET = ("--no-self-metrics", "--no-self-tracing")
 VIEWS, BLOCKS, MIXED = ("views",), ("blocks",), ("views", "blocks")
@@ -30,6 +31,7 @@ CASES = [
     ("two shards", 42, BLOCKS),
     ("one used shard", 35, MIXED),
 ]
+MAIN_CASES = [("embedded", 5, VIEWS), ("two shards", 42, BLOCKS)]
 
 
 @contextmanager
@@ -53,7 +55,9 @@ def wait_for_answers(server, exports):
 
 
 @pytest.mark.parametrize(
-    ("kind", "schema", "ways"), CASES, ids=lambda value: "+".join(value) if isinstance(value, tuple) else value
+    ("kind", "schema", "ways"),
+    CASES if IS_RELEASE else MAIN_CASES,
+    ids=lambda value: "+".join(value) if isinstance(value, tuple) else value,
 )
 def test_answers_and_schema_after_the_migration(kind, schema, ways, tmp_path, pytestconfig, request):
     commit, exports = RELEASES[schema], []

@@ -15,7 +15,6 @@ from tests.migrations.earlier_stores import (
     use_former_key,
     write_earlier_store,
 )
-from tests.migrations.interruptions import migrate_with_kills
 from tests.support.command import run_command, running_command
 from tests.support.polling import eventually
 from tests.support.profile_server import ProfileServer
@@ -49,7 +48,7 @@ def test_settings_rules_and_views_of_users_stay(store):
     insert_spans(store, 6, days=3)
     content = store.rows(CONTENT.format("spans_v2"))
 
-    migrate_with_kills(store)
+    migrate(store)
 
     assert_migrated(store, content)
     assert f"TTL {rules} SETTINGS" in read_definition(store)

@@ -47,8 +47,8 @@ class ProfileServer:
             copy_schema(directory / "data")
         http, tcp = free_ports(2)
         self.url = f"http://127.0.0.1:{http}"
-        users = users or {}
-        profiles = {"default": elements(**NO_COMPILATION), **dict.fromkeys(users, ""), **profiles}
+        users = {"default": elements(access_management=1), **(users or {})}
+        profiles = {**dict.fromkeys(users, ""), "default": elements(**NO_COMPILATION), **profiles}
         accounts = "".join(_USER.format(name, users.get(name, "")) for name in profiles)
         (directory / "config.xml").write_text(_CONFIG.format(http, tcp))
         (directory / "users.xml").write_text(

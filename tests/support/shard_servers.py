@@ -39,7 +39,8 @@ _CONFIG = """<clickhouse>
 </clickhouse>"""
 _SETTINGS = "".join(f"<{name}>{value}</{name}>" for name, value in NO_COMPILATION.items())
 _USERS = f"""<clickhouse><profiles><default>{_SETTINGS}</default></profiles>
-<users><default><password/><networks><ip>::/0</ip></networks><profile>default</profile></default></users>
+<users><default><password/><networks><ip>::/0</ip></networks><profile>default</profile>
+<access_management>1</access_management></default></users>
 </clickhouse>"""
 _REPLICA = "<replica><host>127.0.0.1</host><port>{}</port></replica>"
 _SHARD = "<shard><name>{:02}</name>{}</shard>"

@@ -202,6 +202,6 @@ def test_earlier_version_is_saved_and_restored_without_migration(tmp_path, earli
     with running_server("up", tmp_path / "new", cold=True, PYTHONPATH=earlier_source) as server:
         wait_for_spans(server, 4 * CALLS)
     with running_server("up", tmp_path / "new", *QUIET) as server:
-        assert "applied migration 6" in server.log
+        assert "migrating the database schema from version 5" in server.log
         wait_for_spans(server, 4 * CALLS)
         eventually(lambda: calls_on_map(server) == [("shop", "stock", 2 * CALLS)])

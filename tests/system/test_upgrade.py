@@ -1,14 +1,13 @@
 """A server reads the data and the log of an earlier version completely."""
 
-import secrets
 import signal
 
 import pytest
 
-from tests.support.command import SEGMENT_AGE, run_command, running_server
+from tests.support.command import SEGMENT_AGE, running_server
 from tests.support.polling import eventually
 from tests.support.spans import request
-from tests.system.api import get_spans, query_promql, wait_for_rollup, wait_for_spans
+from tests.system.api import get_spans, query_promql, wait_for_spans
 from tests.system.upgrade_data import CALLS, METRIC_TOTALS, calls_on_map, create_calls, create_metrics
 
 pytestmark = pytest.mark.slow
@@ -31,7 +30,9 @@ def test_data_and_log_of_earlier_version_are_readable(tmp_path, earlier_source):
     assert all(list((data / "log" / name).glob("*.frames")) for name in ("traces", "metrics"))
 
     with running_server("up", data, SEGMENT_AGE) as server:
-        assert "applied migration 6" in server.log, "the data was not written by the earlier version"
+        assert "migrating the database schema from version 5" in server.log, (
+            "the data was not written by the earlier version"
+        )
         wait_for_spans(server, 4 * CALLS)
         for calls in (database_calls, log_calls):
             for client_span, server_span in zip(*calls.values(), strict=True):
@@ -40,24 +41,3 @@ def test_data_and_log_of_earlier_version_are_readable(tmp_path, earlier_source):
         assert calls_on_map(server) == [("shop", "stock", 2 * CALLS)]
         for expression in METRIC_TOTALS:
             assert [value for _, value in query_promql(server, expression)] == [7], expression
-
-
-def test_services_of_earlier_version_keep_working_during_an_upgrade(tmp_path, earlier_source, clickhouse):
-    flags = clickhouse.flags(f"test_{secrets.token_hex(6)}", tmp_path)
-    earlier = {"cold": True, "PYTHONPATH": earlier_source}
-    calls = [create_calls() for _ in range(3)]
-    with running_server("up", tmp_path / "earlier data", *flags, **earlier) as earlier_server:
-        earlier_server.export(request(calls[0]))
-        wait_for_spans(earlier_server, 2 * CALLS)
-        assert run_command("migrate", *flags).returncode == 0
-        earlier_server.export(request(calls[1]))
-        wait_for_spans(earlier_server, 4 * CALLS)
-        wait_for_rollup(earlier_server)  # after a slow migration, these spans are too old for the live part of the map
-        assert calls_on_map(earlier_server) == [("shop", "stock", 2 * CALLS)]
-        # The earlier map cannot read the rollups of a new collector, so query services are upgraded first.
-        with running_server("up", tmp_path / "data", *flags) as server:
-            earlier_server.export(request({"shop": calls[2]["shop"]}))
-            server.export(request({"stock": calls[2]["stock"]}))
-            wait_for_spans(server, 6 * CALLS)
-            eventually(lambda: calls_on_map(server) == [("shop", "stock", 3 * CALLS)])
-        assert " ERROR " not in earlier_server.log

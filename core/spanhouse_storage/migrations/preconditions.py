@@ -20,19 +20,28 @@ FROM system.parts WHERE database = {database} AND table = {table} AND active GRO
 _STORED_ROWS = "SELECT sum(rows) AS count FROM system.parts WHERE database = {database} AND table = {table} AND active"
 
 
-async def require_privileges(upgrade: Upgrade) -> None:
+async def require_privileges(
+    upgrade: Upgrade, privileges: Sequence[str] = _PRIVILEGES, system_tables: Sequence[str] = _SYSTEM_TABLES
+) -> None:
+    """Raise SchemaError unless the user has these privileges on its databases, and may read these system tables."""
+    grants = []
     for database in sorted({upgrade.layout.database, upgrade.layout.shard_database}):
         tables = f"{identifier(database)}.*"
-        missing = [privilege for privilege in _PRIVILEGES if not await _is_granted(upgrade, privilege, tables)]
-        if missing:
-            raise SchemaError(f"the migration needs further privileges: GRANT {', '.join(missing)} ON {tables}")
-    for table in _SYSTEM_TABLES:
-        try:
-            await upgrade.rows(f"SELECT * FROM system.{table} LIMIT 0")
-        except StoreError as error:
-            if not is_denied(error):
-                raise
-            raise SchemaError(f"the migration needs a further privilege: GRANT SELECT ON system.{table}") from error
+        if missing := [privilege for privilege in privileges if not await _is_granted(upgrade, privilege, tables)]:
+            grants.append(f"GRANT {', '.join(missing)} ON {tables}")
+    grants += [f"GRANT SELECT ON system.{table}" for table in system_tables if not await _may_read(upgrade, table)]
+    if grants:
+        raise SchemaError(f"the migration needs further privileges for its `store_user`: {'; '.join(grants)}")
+
+
+async def _may_read(upgrade: Upgrade, system_table: str) -> bool:
+    try:
+        await upgrade.rows(f"SELECT * FROM system.{system_table} LIMIT 0")
+    except StoreError as error:
+        if not is_denied(error):
+            raise
+        return False
+    return True
 
 
 async def _is_granted(upgrade: Upgrade, privilege: str, tables: str) -> bool:

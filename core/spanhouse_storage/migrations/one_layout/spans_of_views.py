@@ -13,8 +13,9 @@ from functools import partial
 
 from spanhouse_runtime.units import SECOND_NS
 
-from spanhouse_storage.errors import SchemaError, StoreError, is_denied
+from spanhouse_storage.errors import SchemaError
 from spanhouse_storage.migrations.one_layout.span_move import Segment, Source, SpanMove, check_move, instant
+from spanhouse_storage.migrations.preconditions import require_privileges
 from spanhouse_storage.migrations.upgrade import Upgrade
 from spanhouse_storage.span_columns import START_NS
 from spanhouse_storage.sql import literal
@@ -83,15 +84,9 @@ async def check(upgrade: Upgrade) -> None:
 
 async def _require_same_row_policies(upgrade: Upgrade) -> None:
     """Raise SchemaError if spans that a row policy hides from a user would become visible."""
-    try:
-        policies = await upgrade.rows(_POLICIES, databases=[upgrade.layout.database, upgrade.layout.shard_database])
-    except StoreError as error:
-        if not is_denied(error):
-            raise
-        raise SchemaError(
-            "the migration moves spans to another table, and must see the row policies that hide them; for this, "
-            "GRANT SHOW ROW POLICIES ON *.* and GRANT SELECT ON system.row_policies"
-        ) from error
+    # Without this privilege, the table of policies looks empty.
+    await require_privileges(upgrade, ["SHOW ROW POLICIES"], ["row_policies"])
+    policies = await upgrade.rows(_POLICIES, databases=[upgrade.layout.database, upgrade.layout.shard_database])
     if names := ", ".join(policy["short_name"] for policy in policies):
         raise SchemaError(
             f"the migration moves the rows of {_TABLE} to {_TARGET}, where they would become visible; first create "
