@@ -76,7 +76,7 @@ def metrics() -> str:
         ("Collector", "`spanhouse up` and `spanhouse collector` have these metrics.", COLLECTOR_METRICS),
         ("Query service", "`spanhouse up` and `spanhouse query` have these metrics.", QUERY_METRICS),
         ("Access", "`spanhouse up`, `spanhouse query` and `spanhouse collector` have these metrics.", ACCESS_METRICS),
-        ("Damage and repair", "The same processes have these metrics.", DAMAGE_METRICS),
+        ("Damage", "The same processes have these metrics.", DAMAGE_METRICS),
         ("Alerting", "`spanhouse up` and `spanhouse query` have these metrics if `alerting` is on.", ALERTING_METRICS),
         ("Group", "`spanhouse up` with `members` and `spanhouse witness` have these metrics.", GROUP_METRICS),
         ("Process", "All processes have these metrics.", PROCESS_METRICS),
