@@ -76,16 +76,16 @@ def test_hidden_spans_do_not_move_to_a_table_without_their_row_policy(tmp_path, 
 
 def test_migration_needs_room_for_two_days(tmp_path, last_release, mount):
     disk = tmp_path / "disk"
-    mount(disk, "size=200m")
+    mount(disk, "size=300m")
     with earlier_server(disk, last_release) as server, server.open() as store:
         use_former_key(store)
-        insert_spans(store, 6000, days=6, size=8000)
+        insert_spans(store, 12_000, days=6, size=8000)
         with (disk / "other").open("wb") as other:
-            os.posix_fallocate(other.fileno(), 0, shutil.disk_usage(disk).free - 10 * MIB)
-        assert_refusal(server, "default", r"needs 1\d MiB of free space on the disk default")
+            os.posix_fallocate(other.fileno(), 0, shutil.disk_usage(disk).free - 20 * MIB)
+        assert_refusal(server, "default", r"needs 3\d MiB of free space on the disk default")
 
-        os.truncate(disk / "other", (disk / "other").stat().st_size - 15 * MIB)  # half of what the spans take
+        os.truncate(disk / "other", (disk / "other").stat().st_size - 28 * MIB)  # half of what the spans take
         migrate(store)
 
         check_schema(store)
-        assert store.rows("SELECT count() AS spans FROM spans_v2") == [{"spans": 6002}]
+        assert store.rows("SELECT count() AS spans FROM spans_v2") == [{"spans": 12_002}]

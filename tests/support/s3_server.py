@@ -26,7 +26,8 @@ _SERVER = """<clickhouse>
 <max_server_memory_usage>2147483648</max_server_memory_usage><users_config>users.xml</users_config>"""
 _SETTINGS = "".join(f"<{name}>{value}</{name}>" for name, value in NO_COMPILATION.items())
 _USERS = f"""<clickhouse><profiles><default>{_SETTINGS}</default></profiles>
-<users><default><password/><networks><ip>::/0</ip></networks><profile>default</profile></default></users>
+<users><default><password/><networks><ip>::/0</ip></networks><profile>default</profile>
+<access_management>1</access_management></default></users>
 </clickhouse>"""
 
 
