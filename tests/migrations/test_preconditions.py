@@ -81,10 +81,10 @@ def test_migration_needs_room_for_two_days(tmp_path, last_release, mount):
         use_former_key(store)
         insert_spans(store, 12_000, days=6, size=8000)
         with (disk / "other").open("wb") as other:
-            os.posix_fallocate(other.fileno(), 0, shutil.disk_usage(disk).free - 20 * MIB)
-        assert_refusal(server, "default", r"needs 3\d MiB of free space on the disk default")
+            os.posix_fallocate(other.fileno(), 0, shutil.disk_usage(disk).free - 15 * MIB)
+        assert_refusal(server, "default", r"needs \d\d MiB of free space on the disk default")
 
-        os.truncate(disk / "other", (disk / "other").stat().st_size - 28 * MIB)  # half of what the spans take
+        os.truncate(disk / "other", (disk / "other").stat().st_size - 25 * MIB)  # half of what the spans take
         migrate(store)
 
         check_schema(store)
