@@ -93,7 +93,7 @@ services:
       SPANHOUSE_PUBLIC_OTLP_URL: http://127.0.0.1:4318
       # The query service sends its own traces and metrics to a separate tenant.
       SPANHOUSE_SELF_METRICS_ENDPOINT: http://collector:4318
-      OTEL_EXPORTER_OTLP_ENDPOINT: http://collector:4318
+      SPANHOUSE_SELF_TRACING_ENDPOINT: http://collector:4318
       OTEL_EXPORTER_OTLP_HEADERS: x-scope-orgid=_spanhouse
     ports:
     - 127.0.0.1:8080:8080

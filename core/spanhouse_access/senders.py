@@ -48,7 +48,7 @@ class Sender:
 class Senders:
     """A copy of the valid API tokens, which `run` keeps current. While the store is unavailable, it stays in use.
 
-    are_required: whether all senders need credentials. Otherwise it has only the tokens of enrolled agents.
+    are_required: whether all senders need credentials.
     """
 
     def __init__(self, store: Store, directory: Directory, *, are_required: bool = True) -> None:
@@ -93,7 +93,7 @@ class Senders:
 
     async def run(self) -> None:
         """Read the tokens and record their use, until the task is cancelled."""
-        if not self.are_required:  # without enrolled agents, the store is never asked
+        if not self.are_required:  # until a sender shows a token, the store is never asked
             await self._read_requested.wait()
         while True:
             done, self._next_read_done = self._next_read_done, asyncio.Event()
@@ -125,8 +125,7 @@ class Senders:
 
     def _index(self, stored: list[Token], now: int) -> dict[str, Sender]:
         tokens = first_of_each_host(token for token in stored if token.kind == "agent")
-        if self.are_required:
-            tokens += [token for token in stored if token.kind == "api"]
+        tokens += [token for token in stored if token.kind == "api"]
         return {token.hash: Sender.of(token) for token in tokens if token.is_valid(now)}
 
     async def _record_use(self) -> None:

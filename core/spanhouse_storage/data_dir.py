@@ -2,11 +2,18 @@
 
 import fcntl
 import os
+import stat
 from contextlib import suppress
 from pathlib import Path
 
 from spanhouse_storage.damage.links import find_databases
 from spanhouse_storage.errors import DataDirectoryBusy, StoreError
+
+_OWN_NAMES = (
+    *("engine", "engine.promoted", "promotion", "log", "quarantine", "agent"),
+    *("lock", "epoch", "has_engine", "has_size_limit", "restoring", "restored"),
+    *("spanhouse.json", "owner.token", "privacy_rules.json", "privacy-suffix.key"),
+)
 
 
 class DataDirectory:
@@ -61,6 +68,12 @@ class DataDirectory:
             raise StoreError(f"the restore into {self.path} has not finished; repeat `spanhouse restore`")
         with suppress(OSError):
             self.restored.unlink()
+        self.restrict()
+
+    def restrict(self) -> None:
+        """Take the rights of other users from Spanhouse's own files. The directory itself may hold others too."""
+        for name in _OWN_NAMES:
+            _restrict(self.path / name)
 
     def require_access(self) -> None:
         for directory in (self.engine, self.log, self.quarantine):
@@ -98,6 +111,19 @@ class DataDirectory:
             os.ftruncate(self._lock_file, 0)
             os.close(self._lock_file)
             self._lock_file = None
+
+
+def _restrict(path: Path) -> None:
+    """Let only the owner use a path. If it belongs to another user, as a mounted volume may, restrict its entries."""
+    with suppress(OSError):  # it is missing, or its file system has no modes
+        status = path.stat()
+        if os.geteuid() in (0, status.st_uid):
+            if status.st_mode & 0o077:
+                path.chmod(stat.S_IMODE(status.st_mode) & ~0o077)
+        elif stat.S_ISDIR(status.st_mode):
+            for entry in path.iterdir():
+                if not entry.is_symlink():
+                    _restrict(entry)
 
 
 def _require_access(directory: Path, data_dir: Path) -> None:

@@ -103,6 +103,7 @@ class EmbeddedEngine:
     def _start(self, settings: Settings | None) -> Client:
         temporary_files = self._path / TEMPORARY_FILES
         with suppress(OSError):  # the engine explains it better
+            self._path.mkdir(mode=0o700, parents=True, exist_ok=True)
             temporary_files.mkdir(parents=True, exist_ok=True)
         with (
             _anonymous_file() as output,
@@ -114,7 +115,7 @@ class EmbeddedEngine:
             return self._connect(settings)
 
     def _connect(self, settings: Settings | None) -> Client:
-        self._path.mkdir(parents=True, exist_ok=True)
+        self._path.mkdir(mode=0o700, parents=True, exist_ok=True)
         try:
             client = clickhouse_connect.get_client(
                 interface="chdb",

@@ -47,7 +47,11 @@ def report_missing_users(access: AccessControl, tasks: BackgroundTasks) -> None:
                 command = shlex.join(
                     ["spanhouse", "users", "add", "NAME", "--role", "admin", *(config.store_flag or ())]
                 )
-                logger.info("there is no user yet; create one with `%s`", command)
+                logger.warning(
+                    "a login is required, and there is no user yet; `%s` creates one, and prints a link to sign in. "
+                    "With `access: open`, everybody who can connect reads all data",
+                    command,
+                )
 
     config = access.directory.config
     if config.is_required and not (config.provider or config.proxy_groups_header):

@@ -30,7 +30,7 @@ def apply_default_size_limit(settings: Settings, data: DataDirectory) -> Setting
         )
         return settings
     with suppress(OSError):  # on a full disk, the next start warns
-        data.size_limit_marker.touch()
+        data.size_limit_marker.touch(mode=0o600)
     is_share = isinstance(default, float)
     limit = int(default * shutil.disk_usage(data.path).total) // MIB * MIB if is_share else int(default)
     logger.info("the oldest spans and logs are deleted when the store exceeds %s", format_size(limit))

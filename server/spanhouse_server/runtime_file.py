@@ -7,16 +7,16 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
+from spanhouse_runtime.durable_files import write_durably
+
 logger = logging.getLogger("spanhouse")
 
 
 def write(path: Path, addresses: Mapping[str, str], version: str) -> None:
     """Write the process id, version and addresses of the running server to a file. An error is only logged."""
     content = {"pid": os.getpid(), "version": version, **addresses}
-    temporary = path.with_suffix(".json.new")
     try:
-        temporary.write_text(json.dumps(content) + "\n", "utf-8")
-        temporary.replace(path)
+        write_durably(path, [f"{json.dumps(content)}\n".encode()])
     except OSError as error:
         logger.warning("cannot write %s, so `spanhouse status` will not find this server: %s", path, error.strerror)
 

@@ -252,7 +252,7 @@ class Server:
         self._tasks.start(damage_monitor.run(), "damage-monitor")
         if store.is_embedded:
             with suppress(OSError):  # a full disk
-                self._data_directory.engine_marker.touch()
+                self._data_directory.engine_marker.touch(mode=0o600)
         return True
 
     async def _roll_up_old_data(self) -> bool:
@@ -311,6 +311,7 @@ class Server:
         except OSError as error:
             raise ServerError(str(error)) from error
         self._collector = collector
+        self._data_directory.restrict()  # what the engine and the collector have created
         run_move(move, collector, self._stack)
         self._addresses["otlp_grpc"] = Addresses(map(parse_address, collector.grpc_addresses))
         for option in ("otlp_http", "zipkin"):
@@ -373,11 +374,14 @@ class Server:
         app = self._readiness = ReadinessMiddleware(app)
         if self._settings.tls_client_ca:
             app = ClientCertificateMiddleware(app, self._access, PROBES)
-        app = ForeignPageMiddleware(app, self._host_names, reject_query, DATA_PATHS)
+        app = ForeignPageMiddleware(app, self._host_names, reject_query, DATA_PATHS, self._lacks_login)
         if self._role.answers and (prefix := self._access.config.path_prefix):
             app = PathPrefixMiddleware(app, prefix, routes)  # outermost, because the others check paths
         context = self._files.tls.http_context(require_certificate=False) if self._files.tls else None
         await self._listeners["http"].serve(self._http_servers, app, context)
+
+    def _lacks_login(self, path: str) -> bool:
+        return self._settings.access == "open" and path not in PROBES
 
     def _assemble_app(self, operations: Operations, metrics: QueryMetrics) -> Starlette:
         collector, alerts = self._collector, AlertingSource(self._alerting) if self._alerting else None
@@ -426,8 +430,9 @@ class Server:
         if self._role.answers:
             self._tasks.start(follow_deletions(self._store), "deletions")
         accept = self._collector.accept_own_telemetry if self._collector else None
-        if settings.self_tracing:
-            tracing = SelfTracing.start(service, VERSION, partial(accept, TRACES) if accept else None)
+        destination = settings.self_tracing_endpoint or (partial(accept, TRACES) if accept else None)
+        if settings.self_tracing and destination:
+            tracing = SelfTracing.start(service, VERSION, destination)
             if tracing is not None:
                 self._stack.push_async_callback(tracing.stop)
         destination = settings.self_metrics_endpoint or (partial(accept, METRICS) if accept else None)

@@ -199,7 +199,7 @@ def test_newer_schema_is_rejected(tmp_path):
 
 @pytest.mark.slow
 def test_public_address_causes_a_warning(tmp_path):
-    with running_server("up", tmp_path / "data", "--http=0.0.0.0:0", "--no-self-tracing") as server:
+    with running_server("up", tmp_path / "data", "--http=0.0.0.0:0", "--access=open", "--no-self-tracing") as server:
         (warning,) = server.warnings
         assert f"http listens on {server.addresses['http']}, which other machines can reach" in warning
 

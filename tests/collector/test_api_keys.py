@@ -1,7 +1,6 @@
 import os
 
 import pytest
-from spanhouse_access.tokens import create_secret
 from spanhouse_collector.admission.api_keys import ApiKeyError, ApiKeyFile, add_key, read_keys, revoke_key
 from spanhouse_collector.admission.authentication import Authenticator
 from spanhouse_collector.errors import Forbidden, MalformedRequest, Unauthenticated
@@ -119,14 +118,6 @@ def test_key_determines_the_tenant(path):
     for header in (None, "", "Bearer", "Bearer ", "Bearer x", f"Basic {bearer[7:]}", bearer[7:]):
         with pytest.raises(Unauthenticated):
             authenticate(header, "shop")
-
-
-def test_ignored_token_is_logged_once_if_its_data_goes_to_the_default_tenant(caplog):
-    authenticate, bearer = Authenticator(None).authenticate, f"Bearer {create_secret()}"
-    assert [authenticate(bearer, "shop"), authenticate("Bearer of-a-proxy", None)] == ["shop", "default"]
-    assert caplog.messages == []
-    assert [authenticate(bearer, None), authenticate(bearer, None)] == ["default", "default"]
-    assert ["sender_access" in message for message in caplog.messages] == [True]
 
 
 def test_header_determines_the_tenant_without_keys():

@@ -47,7 +47,7 @@ def test_first_command_of_the_readme_completes_the_configuration(checkout):
     assert services["clickhouse"]["environment"]["CLICKHOUSE_PASSWORD"] == password
     for name in SERVICES:
         environment = services[name]["environment"]
-        assert (environment["SPANHOUSE_STORE_PASSWORD"], environment["SPANHOUSE_ACCESS"]) == (password, "required")
+        assert environment["SPANHOUSE_STORE_PASSWORD"] == password
     assert [name for name, service in services.items() if "build" in service] == ["collector"]
     # Docker would mount an empty directory in place of a missing file.
     (bind_mount,) = (volume for volume in services["clickhouse"]["volumes"] if volume["type"] == "bind")

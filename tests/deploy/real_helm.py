@@ -208,7 +208,7 @@ def test_chart_sets_only_the_default_of_the_size_limit(plane, value, limits):
     [
         ("", "http://spanhouse-otlp:4318"),
         ("--set options.self_metrics_endpoint=http://other:4318", "http://other:4318"),
-        ("""--set-json 'extraEnv=[{"name": "OTEL_EXPORTER_OTLP_ENDPOINT", "value": "http://other:4318"}]'""", None),
+        ("--set options.self_tracing_endpoint=http://other:4318", None),
     ],
 )
 def test_query_services_send_their_metrics_to_the_release(plane, flags, endpoint):

@@ -20,7 +20,8 @@ def test_documented_variables_replace_each_address_of_the_image():
 @pytest.mark.slow
 @pytest.mark.skipif(not has_ipv6(), reason="this machine has no IPv6")
 def test_all_ports_and_the_health_check_work_with_both_families(tmp_path):
-    with running_server("up", tmp_path / "data", "--http=[::]:0", "--otlp-http=[::]:0", "--otlp-grpc=[::]:0") as server:
+    addresses = ("--http=[::]:0", "--otlp-http=[::]:0", "--otlp-grpc=[::]:0")
+    with running_server("up", tmp_path / "data", *addresses, "--access=open") as server:
         ports = {name: server.addresses[name].rpartition(":")[2] for name in ("http", "otlp_http", "otlp_grpc")}
         for host in ("127.0.0.1", "[::1]"):
             assert http_request(f"{host}:{ports['http']}", "GET", "/readyz")[0] == 200

@@ -37,18 +37,16 @@ def test_env_file_is_private_and_is_not_overwritten(tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("service", SERVICES)
-def test_only_new_installations_require_a_login(service, tmp_path):
-    access = write_env_file(tmp_path)["SPANHOUSE_ACCESS"]
-    secret = dict(re.findall(r"--from-literal=(\w+)=(\w+)", step("create secret generic spanhouse-store")))
-    new = compose_environment(service, access), kubernetes_environment(service, **secret)
-    old = compose_environment(service), kubernetes_environment(service)
-    assert [access_of(environment) for environment in (*new, *old)] == ["required", "required", "open", "open"]
+def test_login_is_required_unless_it_is_turned_off(service):
+    defaults = image_environment() | compose_environment(service), image_environment() | kubernetes_environment(service)
+    opened = compose_environment(service, "open"), kubernetes_environment(service, access="open")
+    assert [access_of(environment) for environment in (*defaults, *opened)] == ["required", "required", "open", "open"]
 
 
 @contextmanager
 def running_services(compose, clickhouse, directory):
     """Run the services as processes, and yield their variables. Only addresses and paths differ from containers."""
-    access = write_env_file(directory)["SPANHOUSE_ACCESS"]
+    access = "required"  # as for the addresses of containers
     otlp, *addresses = (f"127.0.0.1:{port}" for port in free_ports(3))
     shared = {
         "SPANHOUSE_STORE": clickhouse.url,
@@ -57,7 +55,7 @@ def running_services(compose, clickhouse, directory):
         "SPANHOUSE_STORE_DATABASE": f"test_{secrets.token_hex(6)}",
         "SPANHOUSE_OTLP_GRPC": "127.0.0.1:0",
         "SPANHOUSE_OTLP_HTTP": otlp,
-        "OTEL_EXPORTER_OTLP_ENDPOINT": f"http://{otlp}",
+        "SPANHOUSE_SELF_TRACING_ENDPOINT": f"http://{otlp}",
     }
     environments = {}
     with ExitStack() as stack:

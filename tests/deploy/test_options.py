@@ -41,4 +41,4 @@ def test_commands_exist(name):
 @pytest.mark.parametrize("deployment", ["compose query", "kubernetes query"])
 def test_query_service_sends_its_metrics_with_its_traces(deployment):
     environment = ENVIRONMENTS[deployment]
-    assert environment["SPANHOUSE_SELF_METRICS_ENDPOINT"] == environment["OTEL_EXPORTER_OTLP_ENDPOINT"]
+    assert environment["SPANHOUSE_SELF_METRICS_ENDPOINT"] == environment["SPANHOUSE_SELF_TRACING_ENDPOINT"]

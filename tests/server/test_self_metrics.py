@@ -134,7 +134,7 @@ async def test_invalid_environment_variable_disables_the_export(sink, monkeypatc
 @pytest.mark.slow
 def test_running_server_exports_its_traces(tmp_path):
     with http_recipient() as endpoint:
-        variables = {"OTEL_EXPORTER_OTLP_ENDPOINT": f"{endpoint.url}/", "OTEL_EXPORTER_OTLP_HEADERS": "x-key=7"}
+        variables = {"SPANHOUSE_SELF_TRACING_ENDPOINT": f"{endpoint.url}/", "OTEL_EXPORTER_OTLP_HEADERS": "x-key=7"}
         with running_server("up", tmp_path / "data", **variables, **FAST_SPAN_EXPORT) as server:
             server.get("/api/v1/services")
             eventually(lambda: any(b"/api/v1/services" in gzip.decompress(sent.body) for sent in endpoint.requests))

@@ -1,6 +1,5 @@
 """Authentication of telemetry senders, which also determines the tenant that their data belongs to."""
 
-import logging
 import secrets
 from collections.abc import Callable, Mapping
 from functools import partial
@@ -12,7 +11,7 @@ from spanhouse_access.enrolment import Permit
 from spanhouse_access.identity import Identity
 from spanhouse_access.origin import Origin
 from spanhouse_access.senders import Sender, Senders
-from spanhouse_access.tokens import hash_secret, is_agent_secret, is_secret
+from spanhouse_access.tokens import PREFIX, hash_secret, is_agent_secret, is_secret
 from spanhouse_storage import tenant
 from starlette.datastructures import Headers
 
@@ -28,8 +27,6 @@ Tenants = frozenset[str | None]  # None stands for all
 
 _ALL_TENANTS: Tenants = frozenset([None])
 _RETRY_SECONDS = 2.0
-
-logger = logging.getLogger(__name__)
 
 
 class Routing(NamedTuple):
@@ -61,7 +58,10 @@ class Admission(NamedTuple):
 
 
 class Authenticator:
-    """Determines the tenant of a request from its API token or key. Without `keys` and `senders`, all may send."""
+    """Determines the tenant of a request from its API token or key.
+
+    Unless `keys` or `senders` require credentials, a request without them may send for all tenants.
+    """
 
     def __init__(self, keys: ApiKeyFile | None, senders: Senders | None = None, attribute: str | None = None) -> None:
         self._attribute = attribute
@@ -69,7 +69,6 @@ class Authenticator:
         self._senders = senders
         self._is_open = keys is None and not (senders and senders.are_required)
         self._issued_keys: dict[str, str] = {}
-        self._has_warned = False
 
     def issue_key(self, tenant: str) -> str:
         """Return a new API key that is valid until this process ends."""
@@ -141,11 +140,7 @@ class Authenticator:
                 "the token of an enrolled agent is only for its checks, metrics and spans over OTLP/HTTP; use a token "
                 "with the role sender"
             )
-        if self._is_open:
-            if self._find_issued_key(authorization):
-                return _parse_tenant(header), frozenset()
-            if authorization and not header:
-                self._warn_about_ignored_token(authorization)
+        if self._is_open and not self._is_own_credential(authorization):
             return _parse_tenant(header), _ALL_TENANTS
         if sender := self._find_sender(authorization):
             is_deferred = is_routed and sender.tenants  # its resources may all name another tenant than the default
@@ -163,13 +158,10 @@ class Authenticator:
     def _find_issued_key(self, authorization: str | None) -> str | None:
         return self._issued_keys.get(hash_secret(parse_authorization(authorization))) if authorization else None
 
-    def _warn_about_ignored_token(self, authorization: str) -> None:
-        if not self._has_warned and is_secret(parse_authorization(authorization)):
-            self._has_warned = True
-            logger.warning(
-                "ignored the API token or key of a sender, and stored its data in the tenant `default`; "
-                "set `sender_access: required` or keys_file"
-            )
+    def _is_own_credential(self, authorization: str | None) -> bool:
+        """Return whether a header has a token or key of Spanhouse, even an invalid one, and not of another vendor."""
+        is_token = parse_authorization(authorization or "").startswith(PREFIX)
+        return is_token or self._find_issued_key(authorization) is not None
 
     def _find_sender(self, authorization: str | None) -> Sender | None:
         return self._senders.find(parse_authorization(authorization)) if self._senders and authorization else None

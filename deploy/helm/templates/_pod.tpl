@@ -41,17 +41,14 @@
 {{- if eq $command "up" }}
   {{- $env = merge $env (dict "SPANHOUSE_DEFAULT_MAX_DATA_SIZE" (include "spanhouse.sizeLimit" $root)) }}
 {{- end }}
-{{- if eq $command "query" }}
+{{- /* Metrics share the headers of traces, which are not meant for this release if those go elsewhere. */}}
+{{- if and (eq $command "query") (empty $values.options.self_tracing_endpoint) }}
   {{- $scheme := ternary "http" "https" (empty $values.options.tls_cert) }}
-  {{- $_ := set $env "OTEL_EXPORTER_OTLP_ENDPOINT" (printf "%s://%s-otlp:4318" $scheme (include "spanhouse.name" $root)) }}
+  {{- $collectors := printf "%s://%s-otlp:4318" $scheme (include "spanhouse.name" $root) }}
+  {{- $env = merge $env (dict "SPANHOUSE_SELF_TRACING_ENDPOINT" $collectors "SPANHOUSE_SELF_METRICS_ENDPOINT" $collectors) }}
   {{- $_ := set $env "OTEL_EXPORTER_OTLP_HEADERS" "x-scope-orgid=_spanhouse" }}
 {{- end }}
 {{- range $values.extraEnv }}{{ $_ := unset $env .name }}{{ end }}
-{{- /* Metrics share the headers of traces, which are not meant for this release if `extraEnv` sends those elsewhere. */}}
-{{- with $env.OTEL_EXPORTER_OTLP_ENDPOINT }}
-  {{- $env = merge $env (dict "SPANHOUSE_SELF_METRICS_ENDPOINT" .) }}
-  {{- range $values.extraEnv }}{{ $_ := unset $env .name }}{{ end }}
-{{- end }}
 {{- range $name, $value := $env }}
 - name: {{ $name }}
   value: {{ quote $value }}

@@ -53,7 +53,7 @@ spec:
         # The query service sends its own traces and metrics to a separate tenant.
         - name: SPANHOUSE_SELF_METRICS_ENDPOINT
           value: http://collector:4318
-        - name: OTEL_EXPORTER_OTLP_ENDPOINT
+        - name: SPANHOUSE_SELF_TRACING_ENDPOINT
           value: http://collector:4318
         - name: OTEL_EXPORTER_OTLP_HEADERS
           value: x-scope-orgid=_spanhouse

@@ -31,6 +31,7 @@ def check_tls(settings: Settings) -> Result:
         "store": [settings.store],
         "members": [url for _, url in settings.members],
         "upstream": list(settings.upstream),
+        "self_tracing_endpoint": [settings.self_tracing_endpoint or ""],
         "self_metrics_endpoint": [settings.self_metrics_endpoint or ""],
     }
     for option, urls in urls_by_option.items():

@@ -105,6 +105,8 @@ def load(
     for name in _FOLLOW_SPANS:
         if name not in values and getattr(settings, name) < settings.retention_spans:
             values[name], origins[name] = settings.retention_spans, origins["retention_spans"]
+    if "access" not in values and settings.exposes_api:
+        values["access"], origins["access"] = "required", Origin("default", "other machines can reach the API")
     if "max_data_size" in values:  # also if it is off
         values["default_max_data_size"] = None
     for name, value, reason in reduced_defaults(settings, resources or own_resources()):

@@ -77,6 +77,7 @@ class Settings:
         "open",
         "Whether clients of `http` and `jaeger_grpc` must sign in or send an API token. With `open`, everybody can "
         "read all tenants, and requests from this machine can write.",
+        default_text="open on loopback or with tls_client_ca, otherwise required",
     )
     sender_access: str | None = ACCESS.option(
         types.choice("open", "required"),
@@ -111,8 +112,8 @@ class Settings:
     hosts: tuple[str, ...] = ACCESS.option(
         types.HOST_NAMES,
         (),
-        "Additional host names of this server for clients on the same machine. Requests for other public DNS names are "
-        "rejected, because a web page can point its own name to this machine and read the data (DNS rebinding).",
+        "Additional host names of this server and its proxies. Without a login, requests for other public DNS names "
+        "are rejected, because a web page can point its own name to this server and read the data (DNS rebinding).",
     )
     public_url: str | None = ACCESS.option(
         access_types.PUBLIC_URL,
@@ -549,6 +550,11 @@ class Settings:
     self_tracing: bool = OPERATION.option(
         types.SWITCH, True, "Record traces of Spanhouse itself under the tenant `_spanhouse`."
     )
+    self_tracing_endpoint: str | None = OPERATION.option(
+        types.HTTP_URL,
+        None,
+        "OTLP/HTTP endpoint to send these traces to instead of storing them; `/v1/traces` is appended.",
+    )
     self_metrics: bool = OPERATION.option(
         types.SWITCH,
         True,
@@ -581,6 +587,12 @@ class Settings:
     def embedded(self) -> bool:
         """Whether data is stored in the ClickHouse engine inside this process, not on a ClickHouse server."""
         return self.store == "embedded"
+
+    @property
+    def exposes_api(self) -> bool:
+        """Whether other machines can reach the query API without a client certificate."""
+        addresses = (address for address in (self.http, self.jaeger_grpc) if address)
+        return self.tls_client_ca is None and not all(address.is_loopback for address in addresses)
 
     @property
     def senders_need_credentials(self) -> bool:

@@ -2,6 +2,7 @@
 
 import ipaddress
 import logging
+import re
 from collections.abc import Callable
 from functools import lru_cache
 
@@ -18,16 +19,18 @@ from spanhouse_server.http.host_names import HostNames
 logger = logging.getLogger("spanhouse")
 
 DATA_PATHS = ("/alertmanager/", "/api/", "/loki/", "/prometheus/", "/tempo/")
+_PORT = re.compile(r":[0-9]*$")
 
 
 class ForeignPageMiddleware:
     """Middleware that rejects requests from web pages of other sites.
 
-    It rejects DNS rebinding: a page points its own host name to 127.0.0.1, and the browser then sends this name with
-    the port of this server. It also rejects cross-site requests for `data_paths`, which cannot read the responses but
-    cause work.
+    It rejects DNS rebinding: a page points its own host name to an address of this server or of a tunnel to it, and
+    the browser then sends this name. It also rejects cross-site requests for `data_paths`, which cannot read the
+    responses but cause work.
 
     hosts: names of this server. reject: function that creates the response from a request and a reason.
+    lacks_login: tells whether a path has data that everybody who can connect may read.
     """
 
     def __init__(
@@ -36,11 +39,13 @@ class ForeignPageMiddleware:
         hosts: HostNames,
         reject: Callable[[Request, str], Response],
         data_paths: tuple[str, ...] = (),
+        lacks_login: Callable[[str], bool] = lambda _: False,
     ) -> None:
         self._app = app
         self._hosts = hosts
         self._reject = reject
         self._data_paths = data_paths
+        self._lacks_login = lacks_login
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         if reason := self._check_host(scope) or self._check_site(scope):
@@ -50,21 +55,29 @@ class ForeignPageMiddleware:
             await self._app(scope, receive, send)
 
     def _check_host(self, scope: Scope) -> str | None:
-        """Return the reason to reject a request because of its `Host` header, or None to accept it.
+        """Return the reason to reject a request because of its host name, or None to accept it."""
+        for host in self._list_suspects(scope):
+            if (name := _PORT.sub("", host.strip())) not in self._hosts:
+                return (
+                    f"{name:.253} is not a known name of this server, and could belong to a web page of another site "
+                    "(DNS rebinding). If it is a name of this server or its proxy, add it to the option `hosts`, or "
+                    "set `public_url`"
+                )
+        return None
 
-        Only unencrypted requests from this machine that name this server's port are checked. Others are safe: browsers
-        accept no certificate for another name, proxies send their own port or none, and Unix sockets have no client
-        address.
+    def _list_suspects(self, scope: Scope) -> list[str]:
+        """Return the hosts in a request that must be known.
+
+        Browsers accept no certificate for another name, and cannot use Unix sockets. Where there is nothing to read
+        without a login, only a direct request from this machine is checked, so that proxies need no configuration.
         """
-        if scope["scheme"] == "https" or scope["client"] is None or not _is_loopback(scope["client"][0]):
-            return None
-        name, _, port = Headers(scope=scope).get("host", "").rpartition(":")
-        if port != str(scope["server"][1]) or name in self._hosts:
-            return None
-        return (
-            f"{name:.253} is not a known name of this server, and could belong to a web page of another site (DNS "
-            "rebinding). If it is a name of this server, add it to the option `hosts`"
-        )
+        if scope["scheme"] == "https" or scope["client"] is None:
+            return []
+        headers = Headers(scope=scope)
+        host = headers.get("host", "")
+        if self._lacks_login(scope["path"]):
+            return [host, *",".join(headers.getlist("x-forwarded-host")).split(",")]
+        return [host] if host.endswith(f":{scope['server'][1]}") and _is_loopback(scope["client"][0]) else []
 
     def _check_site(self, scope: Scope) -> str | None:
         """Return the reason to reject a request of another site's page. Links that a user follows are accepted."""

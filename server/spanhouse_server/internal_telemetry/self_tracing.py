@@ -6,7 +6,6 @@ spans, so that tracing does not cause more tracing.
 
 import asyncio
 import logging
-import os
 import threading
 from collections.abc import Sequence
 
@@ -27,27 +26,24 @@ FLUSH_SECONDS = 1.0
 class SelfTracing:
     """Records traces about this process, from its construction until `stop`.
 
-    accept: function of the collector in this process that stores an OTLP request; None if there is no collector.
-    OpenTelemetry's environment variables can select another endpoint.
+    destination: URL of an OTLP endpoint, or function of the collector in this process that stores a request.
     """
 
-    def __init__(self, service: str, version: str, accept: AcceptRequest | None) -> None:
-        if accept is None or _read_endpoint():
-            exporter = _create_exporter(HttpEndpoint(_read_endpoint(), "TRACES", f"{service}/{version}"))
+    def __init__(self, service: str, version: str, destination: str | AcceptRequest) -> None:
+        if isinstance(destination, str):
+            exporter = _create_exporter(HttpEndpoint(f"{destination}/v1/traces", "TRACES", f"{service}/{version}"))
         else:
-            exporter = _create_exporter(LocalCollector(accept))
+            exporter = _create_exporter(LocalCollector(destination))
         resource = Resource.create({"service.name": service, "service.version": version})
         self._provider = TracerProvider(resource=resource, shutdown_on_exit=False)
         self._provider.add_span_processor(BatchSpanProcessor(exporter))
         trace.set_tracer_provider(self._provider)
 
     @classmethod
-    def start(cls, service: str, version: str, accept: AcceptRequest | None) -> SelfTracing | None:
-        """Start to record traces. Return None without an endpoint, or if the environment variables are invalid."""
-        if accept is None and not _read_endpoint():
-            return None
+    def start(cls, service: str, version: str, destination: str | AcceptRequest) -> SelfTracing | None:
+        """Start to record traces. Return None if OpenTelemetry's environment variables are invalid."""
         try:
-            return cls(service, version, accept)
+            return cls(service, version, destination)
         except Exception as error:  # of any kind: the server works without traces of itself
             logger.warning("cannot trace Spanhouse itself; check the environment variables OTEL_*: %s", error)
             return None
@@ -66,11 +62,6 @@ class SelfTracing:
             await asyncio.wait_for(is_flushed.wait(), FLUSH_SECONDS)
         except TimeoutError:
             return
-
-
-def _read_endpoint() -> str:
-    base = os.environ.get("OTEL_EXPORTER_OTLP_ENDPOINT", "")
-    return os.environ.get("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT") or (base and f"{base.removesuffix('/')}/v1/traces")
 
 
 def _create_exporter(destination: HttpEndpoint | LocalCollector) -> SpanExporter:
