@@ -54,10 +54,11 @@ class Retention:
     Each period must be at least as long as the previous one.
     alerts: for the history of alerting, from when a version ends. It is independent of the other periods.
     audit: for the audit log, also independent. logs: for log records, also independent.
-    important: for the copies of important traces and their log records.
+    important: for the copies of important traces and their log records. keeps_pins: whether pinned ones are exempt.
     shorter_points: for the metric points that have rollups, if they stay shorter than `minutes`.
     cold: where old spans and logs move. Without it, the tables keep their storage policy and their moves.
     cutoffs: by the name of a period, the unix seconds before which it had deleted data when it was raised.
+    restored: by the name of a period, the unix seconds of its oldest row, while restored data is kept from expiring.
     """
 
     spans: int = 7 * DAY_S
@@ -68,14 +69,18 @@ class Retention:
     audit: int = 365 * DAY_S
     logs: int = 7 * DAY_S
     important: int = 30 * DAY_S
+    keeps_pins: bool = True
     shorter_points: int | None = None
     cold: ColdStorage | None = None
     cutoffs: Mapping[str, int] = field(default_factory=dict, hash=False)
+    restored: Mapping[str, int] = field(default_factory=dict, hash=False)
 
     def kept_from(self, period: str, now: int) -> int:
         """Return the time before which the data of a period may be deleted, or 0. Times are unix nanoseconds."""
         seconds: int | None = getattr(self, period)
         by_age = 0 if seconds is None else now - seconds * SECOND_NS
+        if period in self.restored:
+            by_age = min(by_age, self.restored[period] * SECOND_NS)
         by_cutoff = min(self.cutoffs.get(period, 0) * SECOND_NS, now - DAY_NS)  # the clock may have been ahead
         return max(0, by_age, by_cutoff)
 
@@ -93,7 +98,7 @@ class Retention:
 
     @property
     def days_and_important(self) -> int | None:
-        return None if self.days is None else max(self.days, self.important)
+        return None if self.days is None or self.keeps_pins else max(self.days, self.important)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -38,7 +38,7 @@ def drop_expired_parts(store: Store, ttls: Mapping[str, TtlRules], now: int) -> 
         return
     parameters = {
         "tables": list(ttls),
-        "periods": [rules.seconds for rules in ttls.values()],
+        "periods": [0 if rules.exempts_rows else rules.seconds for rules in ttls.values()],
         "moving": [table for table, rules in ttls.items() if rules.moves],
         "now": now,
     }

@@ -20,6 +20,10 @@ logger = logging.getLogger(__name__)
 
 TABLE_TTL = "extract(engine_full, ' TTL (.*?)( SETTINGS|$)')"
 """SQL for the TTL clause of a table in `system.tables`, for `TtlRules.parse`."""
+RESTORED_DATA_STAYS = (
+    "No data expires, because restored data is past its retention. Raise the retention, or start with "
+    "--expire-restored to delete that data."
+)
 # Without this setting, each change of a TTL downloads and rewrites all cold parts.
 _KEEP_PARTS = "materialize_ttl_recalculate_only = 1"
 _LAST_TIME = "'2106-01-01 00:00:00'"
@@ -180,6 +184,8 @@ def _ttl_sql(ttl: Ttl, retention: Retention) -> str:
     if seconds is None:
         return ""
     interval = f"toIntervalSecond({seconds + ttl.margin})"
+    if ttl.is_pinned and retention.keeps_pins:
+        return f"if({ttl.is_pinned}, toDateTime({_LAST_TIME}, 'UTC'), {ttl.time} + {interval})"
     if seconds <= LONGEST_PLAIN_PERIOD:
         return f"{ttl.time} + {interval}"
     return f"toDateTime(least(toDateTime64({ttl.time}, 0) + {interval}, toDateTime64({_LAST_TIME}, 0, 'UTC')))"

@@ -1,6 +1,6 @@
 """One entry for each table and view of the schema: its place in a cluster, its retention, and how it is copied."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import Enum
 from typing import Literal
 
@@ -38,11 +38,15 @@ class Placement(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Ttl:
-    """Rows expire `margin` seconds after their period has passed. time: SQL for the time of a row."""
+    """Rows expire `margin` seconds after their period has passed.
+
+    time: SQL for the time of a row. is_pinned: SQL for whether a row belongs to a pinned trace, if any can.
+    """
 
     time: str
     period: Period
     margin: int = 0
+    is_pinned: str = ""
 
 
 class State(Enum):
@@ -91,6 +95,7 @@ _EVERYWHERE, _DERIVED = Placement.EVERYWHERE, Placement.DERIVED
 _TRACE, _SERIES, _WINDOW = Placement.TRACE, Placement.SERIES, Placement.WINDOW
 # Versions of rollups outlive the rollups, which would otherwise seem to be missing.
 _VERSION_MARGIN = 2 * DAY_S
+_COPIES_TTL = Ttl("toDateTime(ts)", "important", is_pinned="is_pinned = 1")
 
 TABLES = {
     "schema_migrations": Entry(_EVERYWHERE),
@@ -120,7 +125,7 @@ TABLES = {
     ),
     "log_resources": Entry(
         _DERIVED,
-        Ttl("toDateTime(last_seen)", "logs_and_important", _VERSION_MARGIN),
+        Ttl("toDateTime(last_seen)", "logs_and_important", _VERSION_MARGIN, is_pinned="is_pinned = 1"),
         History(measure="uniqExact(tenant, id)", to_every_shard=True),
     ),
     "metric_series": Entry(_SERIES, Ttl("toDateTime(last_seen)", "days"), History()),
@@ -178,9 +183,9 @@ TABLES = {
         _DERIVED, Ttl("minute", "logs"), History("minute", RECENT_SPANS, insert="arrived", announces=True)
     ),
     "log_words": Entry(_DERIVED, Ttl("hour", "logs"), History("hour", recent=0, measure="sum(records)")),
-    "important_spans": Entry(_TRACE, Ttl("toDateTime(ts)", "important"), History("ts", recent=0)),
-    "important_logs": Entry(_TRACE, Ttl("toDateTime(ts)", "important"), History("ts", recent=0)),
-    "important_traces": Entry(_TRACE, Ttl("toDateTime(ts)", "important"), History("ts", recent=0)),
+    "important_spans": Entry(_TRACE, _COPIES_TTL, History("ts", recent=0)),
+    "important_logs": Entry(_TRACE, _COPIES_TTL, History("ts", recent=0)),
+    "important_traces": Entry(_TRACE, replace(_COPIES_TTL, is_pinned="reason = 'pinned'"), History("ts", recent=0)),
     "important_progress": Entry(_EVERYWHERE, Ttl("minute", "spans", _VERSION_MARGIN), History("minute", recent=0)),
     # These store no rows. A materialized view needs no entry if it runs on the shards.
     "all_spans": Entry(_DERIVED),

@@ -67,6 +67,11 @@ class TtlRules:
         return POSTPONEMENT in self.expiry
 
     @property
+    def exempts_rows(self) -> bool:
+        """Whether some rows stay longer than their age says."""
+        return self.expiry.startswith("if(")
+
+    @property
     def seconds(self) -> int:
         """For how long rows are stored, not counting a postponement, or 0 if they stay forever."""
         intervals = _INTERVAL.findall(self.expiry.replace(POSTPONEMENT, ""))

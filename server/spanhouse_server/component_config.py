@@ -129,9 +129,11 @@ def retention(settings: Settings) -> Retention:
         audit=settings.retention_audit,
         logs=settings.retention_logs,
         important=settings.retention_important,
+        keeps_pins="retention_important" not in settings.chosen_options,
         shorter_points=settings.retention_points,
         cold=cold if cold.policy else None,
         cutoffs=settings.retention_cutoffs,
+        restored=settings.restored_rows,
     )
 
 

@@ -41,6 +41,7 @@ from spanhouse_server.shutdown import Shutdown
 from spanhouse_server.stored_retention import (
     keep_longer_periods,
     keep_points_without_rollup,
+    keep_restored_data,
     report_kept_periods,
     with_cutoffs,
 )
@@ -80,6 +81,7 @@ async def choose_periods(store: Store, settings: Settings) -> Settings:
     report_kept_periods(settings, effective)
     if not is_disk_full(store, _min_free_bytes(settings)):
         effective = await asyncio.to_thread(keep_points_without_rollup, store, effective)
+    effective = await asyncio.to_thread(keep_restored_data, store, effective)
     return await asyncio.to_thread(with_cutoffs, store, effective)
 
 
@@ -172,6 +174,8 @@ def _migrate(store: Store, limits: Retention) -> int:
     try:
         return migrate(store, retention=limits)
     except DiskFull:
+        if limits.restored:
+            raise
         logger.warning("the disk is too full to upgrade the schema; dropping expired data, and trying again")
         drop_expired_data(store, limits)
         return migrate(store, retention=limits)
@@ -223,6 +227,8 @@ def _apply_until_done(store: Store, limits: Retention, stopping: threading.Event
 
 
 def _set_retention(store: Store, limits: Retention) -> None:
+    if limits.restored:
+        return
     is_restored = store.is_embedded and any(rules.is_postponed for rules in read_ttls(store).values())
     with suppress(DiskFull):  # the new periods may free the disk
         record_cutoffs(store, limits.cutoffs)

@@ -6,12 +6,16 @@ outlive them.
 """
 
 import logging
+import math
+import time
+from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
-from spanhouse_runtime.units import format_duration_s
+from spanhouse_runtime.units import DAY_S, format_duration_s
 from spanhouse_storage import Store
-from spanhouse_storage.retention import has_points_without_rollup, read_periods
+from spanhouse_storage.backup.restoration import find_oldest_rows
+from spanhouse_storage.retention import RESTORED_DATA_STAYS, has_points_without_rollup, read_periods, read_ttls
 from spanhouse_storage.retention_cutoffs import find_new_cutoffs, read_cutoffs
 from spanhouse_storage.tables import Period
 
@@ -57,6 +61,28 @@ def _with_ordered_periods(settings: Settings) -> Settings:
         if seconds and limit and limit < seconds:
             settings = replace(settings, **{coarser: seconds})
     return settings
+
+
+def describe_overdue_data(settings: Settings, oldest_rows: Mapping[Period, int]) -> list[str]:
+    """Return a text for each period whose oldest row, given in unix seconds, is past its retention."""
+    texts = []
+    for period, oldest in sorted(oldest_rows.items()):
+        limit, age = getattr(settings, f"retention_{period}", None), time.time() - oldest
+        if limit and age > limit:
+            days = math.ceil(age / DAY_S)
+            texts.append(f"retention_{period} is {format_duration_s(limit)}, but this data is up to {days}d old")
+    return texts
+
+
+def keep_restored_data(store: Store, settings: Settings) -> Settings:
+    """Return settings with which nothing expires, if restored data would. Blocks, and raises StoreError."""
+    if settings.expire_restored or not any(rules.is_postponed for rules in read_ttls(store).values()):
+        return settings
+    oldest_rows = find_oldest_rows(store)
+    if not (overdue := describe_overdue_data(settings, oldest_rows)):
+        return settings
+    logger.warning("%s (%s)", RESTORED_DATA_STAYS, "; ".join(overdue))
+    return replace(settings, restored_rows=dict[str, int](oldest_rows.items()))
 
 
 def with_cutoffs(store: Store, settings: Settings) -> Settings:

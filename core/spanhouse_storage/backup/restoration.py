@@ -24,6 +24,7 @@ from spanhouse_storage.tables import Period
 from spanhouse_storage.ttl_rules import LONGEST_PLAIN_PERIOD, POSTPONEMENT, TtlRules
 
 _TTL_CLAUSE = re.compile(rb"^TTL (.*)\n", re.MULTILINE)
+_UNPINNED_MARKS = "important_traces WHERE reason != 'pinned'"
 _WITH_ROWS = "SELECT DISTINCT table FROM system.parts WHERE database = currentDatabase() AND active AND rows > 0"
 
 
@@ -77,7 +78,10 @@ def find_oldest_rows(store: Store) -> dict[Period, int]:
     times: dict[Period, int] = {}
     for table in _expiring_tables(store):
         ttl = ALL_TTLS[table]
-        for row in store.rows(f"SELECT toUInt32(min({ttl.time})) AS time FROM {table} HAVING count() > 0"):  # noqa: S608
+        rows = _UNPINNED_MARKS if table == "important_traces" else table
+        if ttl.is_pinned and rows == table:  # the marks stand for the copies of traces
+            continue
+        for row in store.rows(f"SELECT toUInt32(min({ttl.time})) AS time FROM {rows} HAVING count() > 0"):  # noqa: S608
             time = row["time"] + ttl.margin
             times[ttl.period] = min(time, times.get(ttl.period, time))
     return times

@@ -2,7 +2,8 @@
 
 -- Copies of the traces that stay for `retention_important`. Only requests for a trace by its id read them.
 
--- The columns of `spans_v2`, in the same order. Concurrent copies can store a row twice, so queries remove duplicates.
+-- The columns of `spans_v2`, in the same order, and `is_pinned`, which exempts a row from the retention.
+-- Concurrent copies can store a row twice, so queries remove duplicates.
 CREATE TABLE important_spans
 (
     tenant LowCardinality(String),
@@ -43,12 +44,13 @@ CREATE TABLE important_spans
     class Enum8('unknown' = 0, 'none' = 1, 'request' = 2, 'stream' = 3, 'library' = 4, 'sidecar' = 5),
     workload LowCardinality(String),
     entry_type Enum8('unknown' = 0, 'none' = 1, 'root' = 2, 'remote' = 3, 'local' = 4, 'step' = 5, 'nested' = 6, 'repeated' = 7),
+    is_pinned UInt8,
     INDEX traces trace_id TYPE bloom_filter(0.0001) GRANULARITY 1
 )
 ENGINE = MergeTree
 PARTITION BY toDate(ts)
 ORDER BY (tenant, trace_id)
-SETTINGS index_granularity = 1024, ttl_only_drop_parts = 1, non_replicated_deduplication_window = 1000,
+SETTINGS index_granularity = 1024, ttl_only_drop_parts = 0, non_replicated_deduplication_window = 1000,
     min_level_for_wide_part = 1, auto_statistics_types = '', default_compression_codec = 'ZSTD(1)';
 
 -- The same for `logs`.
@@ -81,12 +83,13 @@ CREATE TABLE important_logs
     level_key LowCardinality(String),
     first_member UInt16 CODEC(ZSTD(1)),
     layout String CODEC(ZSTD(1)),
+    is_pinned UInt8,
     INDEX traces trace_id TYPE bloom_filter(0.0001) GRANULARITY 1
 )
 ENGINE = MergeTree
 PARTITION BY toDate(ts)
 ORDER BY (tenant, trace_id)
-SETTINGS index_granularity = 1024, ttl_only_drop_parts = 1, non_replicated_deduplication_window = 1000,
+SETTINGS index_granularity = 1024, ttl_only_drop_parts = 0, non_replicated_deduplication_window = 1000,
     min_level_for_wide_part = 1, auto_statistics_types = '', default_compression_codec = 'ZSTD(1)';
 
 -- Why a trace is kept. A row has no text from spans, and has no effect once the trace is deleted from `important_spans`.
@@ -115,7 +118,7 @@ CREATE TABLE important_traces
 ENGINE = ReplacingMergeTree(changed)
 PARTITION BY toDate(ts)
 ORDER BY (tenant, trace_id, reason, ts)
-SETTINGS index_granularity = 1024, ttl_only_drop_parts = 1, min_level_for_wide_part = 1, auto_statistics_types = '',
+SETTINGS index_granularity = 1024, ttl_only_drop_parts = 0, min_level_for_wide_part = 1, auto_statistics_types = '',
     default_compression_codec = 'ZSTD(1)';
 
 -- size: the number of spans and log records that a minute had when its traces were selected and copied.

@@ -69,6 +69,7 @@ CREATE TABLE log_resources
     schema_url SimpleAggregateFunction(any, String),
     first_seen SimpleAggregateFunction(min, DateTime64(3, 'UTC')),
     last_seen SimpleAggregateFunction(max, DateTime64(3, 'UTC')),
+    is_pinned SimpleAggregateFunction(max, UInt8),
     INDEX times last_seen TYPE minmax GRANULARITY 1
 )
 ENGINE = AggregatingMergeTree

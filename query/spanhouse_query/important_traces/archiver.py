@@ -21,6 +21,7 @@ from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_query.important_traces.copying import AUTOMATIC, PINNED, CopyLimits, copy_traces, read_originals
 from spanhouse_query.important_traces.marks import Mark, read_marks, write_marks
+from spanhouse_query.important_traces.pinned_rows import flag_pinned_rows
 from spanhouse_query.important_traces.progress import Progress
 from spanhouse_query.important_traces.selection import select_traces
 from spanhouse_query.store_access.query_cache import QueryCache
@@ -47,6 +48,7 @@ _IS_MARKED = f"""trace_id IN (
         AND ts >= fromUnixTimestamp64Nano({{from:Int64}} - {DAY_NS}, 'UTC')
         AND ts <= fromUnixTimestamp64Nano({{to:Int64}} + {DAY_NS}, 'UTC')
 )"""
+_TENANTS_WITH_PINS_SQL = "SELECT DISTINCT tenant FROM important_traces WHERE reason = 'pinned'"
 _MARKED_IN_WINDOW_SQL = f"""
 SELECT lower(hex(trace_id)) AS id FROM spans_v2 WHERE {SPANS_IN_RANGE} AND {_IS_MARKED} GROUP BY trace_id
 UNION ALL
@@ -73,6 +75,7 @@ class Archiver:
         self._progress = Progress(self._pool)
         self._watch = TableWatch(store, "red_1h", "log_arrivals", "log_counts_1m", "alert_changes")
         self._incidents_since = 0
+        self._pins_due_at = 0.0
 
     def is_due(self) -> bool:
         if self._store.history_since:  # `spanhouse promote` has not copied the marks yet
@@ -87,6 +90,7 @@ class Archiver:
         since = max(expiry_time(self._store, now) - self._config.retention.spans, self._store.size_cutoff)
         await self._keep_incident_examples(max(since, self._incidents_since if self._incidents_since < now else 0))
         self._incidents_since = now - _COMMIT_SECONDS
+        await self._check_pins()
         await self._progress.find_hours(since)
         backlog_seconds = 0.0
         for hour, tenant in sorted(self._progress.pending, reverse=not before_deletion):
@@ -106,6 +110,15 @@ class Archiver:
     def _context(self, tenant: str) -> AbstractContextManager[RequestContext]:
         queries = TenantQueries(self._store, tenant, self._config, self._cache, pool=self._pool)
         return queries.context(int(time.time() * 1000))
+
+    async def _check_pins(self) -> None:
+        """Exempt the rows from the retention that pins have got later, or that an interruption has left out."""
+        if time.monotonic() < self._pins_due_at:
+            return
+        for row in (await self._pool.rows(_TENANTS_WITH_PINS_SQL)).rows:
+            with self._context(row["tenant"]) as context:
+                await flag_pinned_rows(context.reader)
+        self._pins_due_at = time.monotonic() + HOUR_S
 
     async def _keep_incident_examples(self, since: int) -> None:
         examples = await self._read_examples(self._pool, since)

@@ -97,7 +97,7 @@ async def _copy(
 
 def _insert_sql(table: CopiedTable) -> str:
     return f"""
-INSERT INTO {table.copies}
+INSERT INTO {table.copies} (* EXCEPT is_pinned)
 SELECT * FROM {table.original}
 WHERE {LOGS_IN_RANGE if table is LOGS else SPANS_IN_RANGE} AND {TRACE_ID_IN}
     AND {table.key} NOT IN (SELECT {table.key} FROM {table.copies} WHERE {OF_TRACES})

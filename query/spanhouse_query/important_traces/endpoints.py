@@ -16,9 +16,9 @@ ENDPOINTS = [
         important_traces,
         "Traces that are kept longer than others",
         Action.READ,
-        expires="important",
+        expires=None,
     ),
     Endpoint("GET /traces/{trace_id}/retention", trace_retention, "Until when a trace is kept, and why", Action.READ),
-    _change("PUT /traces/{trace_id}/pin", pin_trace, "Pin a trace, to keep it with its logs for retention_important"),
+    _change("PUT /traces/{trace_id}/pin", pin_trace, "Pin a trace, to keep it with its logs"),
     _change("DELETE /traces/{trace_id}/pin", unpin_trace, "Remove the pin of a trace"),
 ]

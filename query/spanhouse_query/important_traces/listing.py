@@ -4,12 +4,11 @@ from collections import defaultdict
 
 from pydantic import BaseModel, Field
 from spanhouse_runtime.type_aliases import literals
-from spanhouse_runtime.units import SECOND_NS
 from spanhouse_storage.span_columns import IS_ERROR, START_NS
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
-from spanhouse_query.important_traces.marks import Reason, read_marks
+from spanhouse_query.important_traces.marks import Reason, find_end, read_marks
 from spanhouse_query.store_access.reader import Meta
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, range_parameters
 from spanhouse_query.traces.copies import END_NS, OF_TRACES
@@ -55,7 +54,7 @@ class ImportantTrace(BaseModel):
     spans: int
     errors: int
     reasons: list[Reason]
-    kept_until: str = Field(description="Nanoseconds since 1970.")
+    kept_until: str | None = Field(description="Nanoseconds since 1970; null if it stays until it is unpinned.")
 
 
 class ImportantTraces(BaseModel):
@@ -66,7 +65,9 @@ class ImportantTraces(BaseModel):
 
 
 async def important_traces(context: RequestContext, parameters: ImportantTracesParameters) -> ImportantTraces:
-    reader = context.reader
+    reader, retention = context.reader, context.settings.retention
+    if not (retention.keeps_pins and parameters.reason == "pinned"):
+        reader.note_expiry("important", parameters.range.start)
     rows = await reader.rows(
         _IDS_SQL % (_OF_SERVICE if parameters.service else ""),
         range_parameters(parameters.range),
@@ -85,7 +86,7 @@ async def important_traces(context: RequestContext, parameters: ImportantTracesP
             operation=row["root"][1],
             start=str(row["start"]),
             reasons=[reason for reason in literals(Reason) if reason in reasons[row["id"]]],
-            kept_until=str(row["start"] + context.settings.retention.important * SECOND_NS),
+            kept_until=find_end(retention, row["start"], reasons[row["id"]]),
             **{name: row[name] for name in ("duration_ns", "spans", "errors")},
         )
         for row in await reader.rows(_SUMMARIES_SQL, trace_ids=trace_ids)

@@ -1,8 +1,11 @@
 """The table `important_traces`, whose rows say why a trace is kept."""
 
 import time
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import Literal, NamedTuple
+
+from spanhouse_runtime.units import SECOND_NS
+from spanhouse_storage import Retention
 
 from spanhouse_query.store_access.reader import Reader
 
@@ -38,6 +41,11 @@ class Mark(NamedTuple):
     duration: int = 0
     spans: int = 0
     user: str = ""
+
+
+def find_end(retention: Retention, start: int, reasons: Collection[str]) -> str | None:
+    """Return until when the copy of a trace stays, as the API writes it, or None if it stays until it is unpinned."""
+    return None if retention.keeps_pins and "pinned" in reasons else str(start + retention.important * SECOND_NS)
 
 
 async def read_marks(reader: Reader, where: str, **parameters: object) -> list[Mark]:

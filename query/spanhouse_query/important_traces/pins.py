@@ -12,7 +12,8 @@ from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Parameters, TraceIdPrefix
 from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.important_traces.copying import AUTOMATIC, PINNED, copy_traces, count_copied_records
-from spanhouse_query.important_traces.marks import Mark, Reason, read_marks, write_marks
+from spanhouse_query.important_traces.marks import Mark, Reason, find_end, read_marks, write_marks
+from spanhouse_query.important_traces.pinned_rows import flag_pinned_rows
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.traces.copies import OF_TRACES, read_copies
 from spanhouse_query.traces.extent import TraceExtent, bind_trace_ids, locate_trace
@@ -28,7 +29,7 @@ class TraceRetention(BaseModel):
     """How long a trace stays, and why."""
 
     trace_id: str = Field(description="Id of the trace, in hexadecimal.")
-    kept_until: str = Field(description="When its retention ends, in nanoseconds since 1970.")
+    kept_until: str | None = Field(description="In nanoseconds since 1970; null if it stays until it is unpinned.")
     reasons: list[Reason] = Field(description="Why it is important. Empty for other traces.")
     pinned_by: str | None = Field(description="Who pinned it; empty without a login, and null without a pin.")
     truncated: bool = Field(description="Whether its copy has reached the limit of spans or log records.")
@@ -48,14 +49,16 @@ async def pin_trace(context: RequestContext, parameters: TraceIdParameters) -> T
     if not await _read_pins(reader, extent):
         user = context.identity.name if context.identity.is_known else ""
         await write_marks(reader, [Mark(extent.trace_ids[0], "pinned", extent.first, user=user)])
+    await flag_pinned_rows(reader)
     await _wait_for_replicas(reader)
     return await _describe(context, extent)
 
 
 async def unpin_trace(context: RequestContext, parameters: TraceIdParameters) -> TraceRetention:
-    """Remove the pin. The copy stays until it expires, so that links keep working."""
+    """Remove the pin. The copy stays for the rest of `retention_important`, so that links keep working."""
     reader, extent = context.reader, await locate_trace(context.reader, parameters.trace_id)
     await write_marks(reader, await _read_pins(reader, extent), is_removed=True)
+    await flag_pinned_rows(reader)
     await _wait_for_replicas(reader)
     return await _describe(context, extent)
 
@@ -81,7 +84,7 @@ async def _describe(context: RequestContext, extent: TraceExtent) -> TraceRetent
     limits = PINNED if "pinned" in users else AUTOMATIC
     return TraceRetention(
         trace_id=trace_id,
-        kept_until=str(copy.start + retention.important * SECOND_NS),
+        kept_until=find_end(retention, copy.start, users),
         reasons=[reason for reason in literals(Reason) if reason in users],
         pinned_by=users.get("pinned"),
         truncated=copy.spans >= limits.spans or records >= limits.records,

@@ -14,6 +14,7 @@ from spanhouse_runtime.units import SECOND_NS
 from spanhouse_storage import SchemaError, StoreError, check_schema
 from spanhouse_storage.cluster.health import find_shard_error
 from spanhouse_storage.errors import PartUnreadable
+from spanhouse_storage.retention import RESTORED_DATA_STAYS
 from spanhouse_storage.tenant import OWN_TENANT
 from spanhouse_storage.usage import read_partitions, summarize_usage
 from spanhouse_storage.versions import warning_for_version
@@ -177,8 +178,8 @@ async def status(process: Process, context: RequestContext, parameters: NoParame
     if context.may(Action.READ, OWN_TENANT):
         store |= await _read_contents(context.reader) | {"max_data_size": context.settings.max_data_size}
         store["damaged_parts"] = list(map(describe_part, context.reader.store.damage.entries)) or None
-        if warning := warning_for_version(store["engine"]):
-            store["warnings"] = [warning]
+        warnings = [warning_for_version(store["engine"]), context.settings.retention.restored and RESTORED_DATA_STAYS]
+        store["warnings"] = list(filter(None, warnings)) or None
     else:
         collector = collector and _restrict_to_tenant(collector, context.reader.tenant)
     if context.reader.size_cutoff > max(0, context.reader.now - context.settings.retention.spans_and_logs * SECOND_NS):

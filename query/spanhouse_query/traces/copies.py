@@ -33,7 +33,9 @@ class CopiedTable:
 
     def include_copies(self, sql: str, where: str) -> str:
         """Make a query of the original table read the rows of both that match a condition, each of them once."""
-        rows = " UNION ALL ".join(f"SELECT * FROM {table} WHERE {where}" for table in (self.original, self.copies))
+        rows = " UNION ALL ".join(
+            f"SELECT * EXCEPT is_pinned FROM {table} WHERE {where}" for table in (self.original, self.copies)
+        )
         source = f"FROM (SELECT * FROM ({rows}) LIMIT 1 BY {self.key})\nWHERE"
         return re.sub(rf"\bFROM {self.original}\s+(?:PRE)?WHERE\b", lambda _: source, sql)
 

@@ -5,6 +5,7 @@ from urllib.parse import urlsplit
 from spanhouse_runtime.loopback import is_loopback
 from spanhouse_runtime.units import DAY_S, format_duration_s
 from spanhouse_storage.config import Retention
+from spanhouse_storage.retention import RESTORED_DATA_STAYS
 
 from spanhouse_server.compliance.models import Result
 from spanhouse_server.configuration.settings import Settings
@@ -51,9 +52,14 @@ def _is_remote(url: str, scheme: str) -> bool:
     return parts.scheme == scheme and not is_loopback(parts.hostname or "")
 
 
-def check_retention(retention: Retention, max_days: int) -> Result:
+def check_retention(retention: Retention, max_days: int, old_pins: int = 0) -> Result:
+    """Judge the periods. old_pins: the pinned traces that are older than the allowed days."""
     periods = {"spans": retention.spans, "logs": retention.logs, "important": retention.important}
     longest = max(periods.values())
     summary = f"Spans and log records stay for up to {format_duration_s(longest)}, and {max_days}d are allowed."
     details = tuple(f"retention_{name}: {format_duration_s(seconds)}" for name, seconds in periods.items())
+    if retention.restored:
+        return Result("failed", RESTORED_DATA_STAYS, details)
+    if retention.keeps_pins and old_pins:
+        return Result("failed", f"Pinned traces older than {max_days}d: {old_pins}. Set retention_important.", details)
     return Result("passed" if longest <= max_days * DAY_S else "failed", summary, details)

@@ -12,6 +12,7 @@ from spanhouse_query.documents import Documents
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import NoParameters, Parameters
 from spanhouse_query.http_api.problems import Problem
+from spanhouse_query.important_traces.marks import read_marks
 from spanhouse_runtime.periodic import Job
 from spanhouse_runtime.units import MILLISECOND_NS
 from spanhouse_storage import Store, StoreError
@@ -28,6 +29,7 @@ from spanhouse_server.privacy.endpoints import PrivacyApi
 _KIND, _DOCUMENT_ID = "compliance policy", "policy"
 _POLICIES = "SELECT tenant, content FROM documents FINAL WHERE kind = {kind:String}"
 _INTERVAL = 120.0
+_OLD_PINS = "tenant = {tenant:String} AND reason = 'pinned' AND ts < now() - toIntervalDay({days:UInt32})"
 
 
 class PolicyParameters(Parameters):
@@ -118,7 +120,9 @@ class ComplianceMonitor:
                 case "tls":
                     return check_tls(self._settings)
                 case "retention":
-                    return check_retention(context.settings.retention, policy.max_retention_days)
+                    days = policy.max_retention_days
+                    old_pins = await read_marks(context.reader, _OLD_PINS, days=days)
+                    return check_retention(context.settings.retention, days, len(old_pins))
                 case "privacy_rules":
                     return await self._privacy.check_rules(context)
                 case "token_expiry":

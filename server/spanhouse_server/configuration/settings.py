@@ -373,8 +373,13 @@ class Settings:
     retention_important: int = RETENTION.option(
         types.age(DAY_S, 366 * DAY_S),
         30 * DAY_S,
-        "How long kept traces are stored with their logs: pinned ones, examples of incidents and errors, and some "
-        "failed and slow ones of each operation and hour.",
+        "How long kept traces are stored with their logs: examples of incidents and errors, and some failed and slow "
+        "ones of each operation and hour. If it is set, it also applies to pinned traces.",
+    )
+    expire_restored: bool = RETENTION.option(
+        types.SWITCH,
+        False,
+        "Delete restored data that is past its retention. Without this, no data expires while there is such data.",
     )
     retention_logs: int = RETENTION.option(
         types.age(DAY_S, 366 * DAY_S),
@@ -582,6 +587,8 @@ class Settings:
     """The names of the options that a flag, a variable or the file has set. This is no option itself."""
     retention_cutoffs: Mapping[str, int] = field(default_factory=dict, compare=False)
     """See `Retention.cutoffs`. They come from the store, so this is no option either."""
+    restored_rows: Mapping[str, int] = field(default_factory=dict, compare=False)
+    """See `Retention.restored`, which also comes from the store."""
 
     @property
     def embedded(self) -> bool:

@@ -2,8 +2,6 @@
 
 import asyncio
 import logging
-import math
-import time
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
@@ -12,10 +10,11 @@ from typing import Any
 from spanhouse_access.audit.log import AuditLog
 from spanhouse_access.audit.records import Event
 from spanhouse_access.identity import Identity
-from spanhouse_runtime.units import DAY_S, format_duration_s, unix_milliseconds
+from spanhouse_runtime.units import unix_milliseconds
 from spanhouse_storage import DataDirectory, Store, StoreError, open_store
 from spanhouse_storage.backup.archive import BackupError, open_archive
 from spanhouse_storage.backup.restoration import find_oldest_rows, is_restored, require_empty, restoring
+from spanhouse_storage.retention import RESTORED_DATA_STAYS
 
 from spanhouse_server.component_config import store_config
 from spanhouse_server.configuration.settings import Settings
@@ -23,7 +22,7 @@ from spanhouse_server.maintenance.backup import BackupFile, BackupRequest, write
 from spanhouse_server.maintenance.maintenance import Report
 from spanhouse_server.maintenance.verification import VerificationRequest, verify
 from spanhouse_server.promotion import follow_promotion
-from spanhouse_server.stored_retention import keep_longer_periods
+from spanhouse_server.stored_retention import describe_overdue_data, keep_longer_periods
 
 _TABLE = "SELECT 1 FROM system.tables WHERE database = currentDatabase() AND name = {name:String}"
 
@@ -89,11 +88,5 @@ def _record(store: Store, action: str, path: str) -> None:
 
 
 def _warn_of_expiry(store: Store, settings: Settings, report: Report) -> None:
-    for period, oldest in sorted(find_oldest_rows(store).items()):
-        limit, age = getattr(settings, f"retention_{period}", None), time.time() - oldest
-        if limit and age > limit:
-            report(
-                f"Warning: retention_{period} is {format_duration_s(limit)}, but this data is up to "
-                f"{math.ceil(age / DAY_S)}d old. Raise the option before you start Spanhouse, or it deletes the older "
-                "part."
-            )
+    if overdue := describe_overdue_data(settings, find_oldest_rows(store)):
+        report(f"Warning: {'; '.join(overdue)}. {RESTORED_DATA_STAYS}")

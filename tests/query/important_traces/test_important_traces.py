@@ -136,7 +136,7 @@ def test_pin_extends_the_retention_and_lists_the_trace(service, tenant):
 
     for _ in range(2):
         after = pin(service, tenant, root).json()
-        assert (after["reasons"], int(after["kept_until"])) == (["pinned"], START + 30 * DAY)
+        assert (after["reasons"], after["kept_until"]) == (["pinned"], None)
     assert count_copies(service, tenant) == [1, 0]
     assert listed(service, tenant, "pinned", service="web") == {root.trace_id}
     assert listed(service, tenant, "pinned", service="cart") == set()

@@ -17,6 +17,8 @@ const REASONS: Record<TraceRetention["reasons"][number], string> = {
   slow: "among the slowest",
 };
 
+const describeEnd = (keptUntil: string | null) => (keptUntil ? formatTimeOrDate(keptUntil) : "unpinned");
+
 /** Says until when a stored trace is kept, and adds the button that pins it to the page's header. */
 export function TracePin({ id }: { id: string }) {
   const path = `/api/v1/traces/${encodeURIComponent(id)}`;
@@ -33,8 +35,10 @@ export function TracePin({ id }: { id: string }) {
     setSaving(false);
     if (!result) return showToast(`Cannot ${isPinned ? "unpin" : "pin"} the trace: ${error}`, { isError: true });
     setChanged(result);
-    const until = formatTimeOrDate(result.kept_until);
-    showToast(isPinned ? `Unpinned. Links still work until ${until}` : `The trace and its logs are kept until ${until}`);
+    const until = describeEnd(result.kept_until);
+    const hasExpired = Number(result.kept_until) / 1e6 < Date.now();
+    const unpinned = hasExpired ? "Unpinned. The trace is deleted soon" : `Unpinned. Links still work until ${until}`;
+    showToast(isPinned ? unpinned : `The trace and its logs are kept until ${until}`);
   };
   const hint = isPinned ? "Remove it from the pinned traces" : "Keep this trace and its logs for longer";
   return (
@@ -51,8 +55,8 @@ export function TracePin({ id }: { id: string }) {
         </button>
       </PageActions>
       {retention && (
-        <span title={formatTime(retention.kept_until)}>
-          Kept {retention.truncated && "in part "}until {formatTimeOrDate(retention.kept_until)}
+        <span title={retention.kept_until ? formatTime(retention.kept_until) : undefined}>
+          Kept {retention.truncated && "in part "}until {describeEnd(retention.kept_until)}
           {reason && ` (${REASONS[reason]}${retention.pinned_by ? ` by ${retention.pinned_by}` : ""})`}
         </span>
       )}

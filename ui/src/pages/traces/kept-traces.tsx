@@ -35,15 +35,15 @@ const COLUMNS: readonly Column<ImportantTrace>[] = [
     sortValue: ({ errors }) => errors,
     cell: ({ errors }) => <span class={errors ? "bad" : "quiet"}>{formatCount(errors)}</span>,
   },
-  { title: "Kept until", width: 7, priority: 2, cell: ({ kept_until }) => formatTimeOrDate(kept_until) },
+  { title: "Kept until", width: 7, priority: 2, cell: ({ kept_until }) => (kept_until ? formatTimeOrDate(kept_until) : "unpinned") },
 ];
 
-/** The traces that stay for `retention_important`, by their reason. */
+/** The kept traces, by their reason. */
 export function KeptTracesPage() {
   useTitle("Kept traces");
   const reason = parameter("reason");
   const service = parameter("service");
-  const selection = reason ? { ...range.value, reason } : { from: "now-367d", reason: "pinned" };
+  const selection = reason ? { ...range.value, reason } : { from: "2000-01-01T00:00:00Z", reason: "pinned" };
   const query = useQuery<ImportantTraces>("/api/v1/important-traces", { ...selection, service, limit: MAX_TRACES });
   return (
     <>
