@@ -48,7 +48,7 @@ def parse_trace_id(text: str) -> str | None:
         if match := form.fullmatch(text):
             return "".join(match.groups()).lower().zfill(_DIGITS)
     if _BASE64.fullmatch(text):
-        return base64.urlsafe_b64decode(f"{text}==").hex().zfill(_DIGITS)
+        return base64.b64decode(f"{text}==".replace("-", "+").replace("_", "/")).hex().zfill(_DIGITS)
     return None
 
 
