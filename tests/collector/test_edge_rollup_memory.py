@@ -22,6 +22,10 @@ SELECT 'busy', fromUnixTimestamp64Nano({start:Int64} + number, 'UTC'), sipHash12
     if(is_caller, 3000, 1000) + number % 1000, if(calls_database, 'database', 'none'), if(calls_database, 'redis', '')
 FROM (SELECT number, arrayJoin(if(number % 10 = 0, [true], [true, false])) AS is_caller FROM numbers({calls:UInt64}))
 """
+ANNOUNCE = """
+INSERT INTO arrivals (tenant, minute, spans, call_spans)
+SELECT tenant, toStartOfMinute(ts), count(), count() FROM spans_v2 GROUP BY ALL
+"""
 EDGES = """
 SELECT client, server, sum(e.calls) AS calls, sum(e.client_ns.n) AS client_spans, max(e.slowest.duration) AS slowest,
     count() AS rows
@@ -43,6 +47,7 @@ def store(open_shared_store):
 async def test_memory_limit_does_not_change_the_edges(store, memory):
     start = (time.time_ns() // (60 * 10**9) - 5) * 60 * 10**9
     await to_thread.run_sync(store.command, INSERT_CALLS, {"start": start, "calls": CALLS})
+    store.command(ANNOUNCE)
     config = RollupConfig(memory=memory, matching=memory)
     await EdgeRollup(store, config, CapacityLimiter(1), CollectorMetrics(CollectorRegistry())).step()
 

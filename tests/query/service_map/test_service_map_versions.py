@@ -96,24 +96,6 @@ def test_long_windows_use_the_time_of_arrival(service, tenant):
     assert by_server(diff["gone"]) == {"old": versions(["1"], ["9"])}
 
 
-def test_windows_with_deleted_spans_use_the_time_of_arrival(service, tenant):
-    begin = START - 8 * 24 * HOUR
-    for start, version, peer in ((begin, "1", "old"), (begin + 10 * MINUTE, "2", "new")):
-        service.feed(build_call(start, ("web", version), (peer, "9")), tenant=tenant, received_at=start + 2 * SECOND)
-    roll_up(service)
-    service.store.command("DELETE FROM spans_v2 WHERE tenant = {tenant:String}", {"tenant": tenant})
-
-    window = {"from": begin + 10 * MINUTE, "to": begin + 20 * MINUTE}
-    diff = service.get(DIFF, window, tenant=tenant)
-    of_traces = service.get(DIFF, {**window, "q": "kind = server"}, tenant=tenant)
-
-    assert by_server(diff["new"]) == {"new": versions(["2"], ["9"])}
-    assert by_server(diff["gone"]) == {"old": versions(["1"], ["9"])}
-    assert diff["meta"]["kept_from"] is None
-    assert of_traces["new"] == []
-    assert int(of_traces["meta"]["kept_from"]) > begin
-
-
 @pytest.mark.parametrize("rolled_up", [False, True])
 def test_trace_of_a_new_edge_is_from_its_first_minute(service, tenant, rolled_up):
     """Of several there it is one, and none of a later minute, however long it took."""
@@ -132,3 +114,21 @@ def test_trace_of_a_new_edge_is_from_its_first_minute(service, tenant, rolled_up
     assert new["minute"] == str(LATER + 3 * MINUTE)
     assert new["trace"] in {span.trace_id.hex() for span in spans[1:4]}
     assert (diff["meta"]["live"] is None) == rolled_up
+
+
+def test_windows_with_deleted_spans_use_the_time_of_arrival(service, tenant):
+    begin = START - 8 * 24 * HOUR
+    for start, version, peer in ((begin, "1", "old"), (begin + 10 * MINUTE, "2", "new")):
+        service.feed(build_call(start, ("web", version), (peer, "9")), tenant=tenant, received_at=start + 2 * SECOND)
+    roll_up(service)
+    service.store.command("DELETE FROM spans_v2 WHERE tenant = {tenant:String}", {"tenant": tenant})
+
+    window = {"from": begin + 10 * MINUTE, "to": begin + 20 * MINUTE}
+    diff = service.get(DIFF, window, tenant=tenant)
+    of_traces = service.get(DIFF, {**window, "q": "kind = server"}, tenant=tenant)
+
+    assert by_server(diff["new"]) == {"new": versions(["2"], ["9"])}
+    assert by_server(diff["gone"]) == {"old": versions(["1"], ["9"])}
+    assert diff["meta"]["kept_from"] is None
+    assert of_traces["new"] == []
+    assert int(of_traces["meta"]["kept_from"]) > begin

@@ -78,8 +78,8 @@ async def test_counts_equal_the_stored_ones_after_late_spans_and_a_deletion(serv
 
 
 async def test_round_runs_one_statement_after_new_spans_and_otherwise_none(service, tenant, monkeypatch):
-    if not service.store.counts_writes_by_minute:
-        pytest.skip("only the embedded engine with the native module knows which minutes have changed")
+    if not service.store.is_embedded:
+        pytest.skip("only the embedded engine knows which minutes have changed")
     queries, now = TenantQueries(service.store, tenant), NOW // (60 * MINUTE) * 60 * MINUTE - 30 * MINUTE
     feed_spans(service, tenant, 1)
     await read_round(queries, now)
