@@ -1,10 +1,11 @@
 """The cost of a request depends on its tenant and time range, not on other stored spans and log records."""
 
 import pytest
+from spanhouse_storage import LOGS, native
 
 from tests.query.service import fresh_tenant
 from tests.support.clock import NOW
-from tests.support.logs import logs_request, record, store_logs
+from tests.support.logs import logs_request, logs_segment, record, store_logs
 from tests.support.spans import CLIENT, SECOND, SERVER, request, span
 
 pytestmark = pytest.mark.slow
@@ -28,12 +29,16 @@ REQUESTS = [
 ]
 
 
-def other_logs(end):
-    """Return records of the hour before a time. Each of four services has fewer in five minutes than a granule."""
+def store_other_logs(service, tenant, end):
+    """Store records of the hour before a time. Each of four services has fewer in five minutes than a granule."""
     times = [end - number * 36_000_000 for number in range(5 * OTHER_SPANS)]
-    return logs_request(
-        {str(number): [record("a", at=at, attributes={"user": "b"}) for at in times[number::4]] for number in range(4)}
-    )
+    records = {
+        str(first): [record("a", at=at, attributes={"user": "b"}) for at in times[first::4]] for first in range(4)
+    }
+    # Unlike the exporter, this pool builds Bloom filters at once. Without the index of words, only they skip records.
+    for table, block in native.convert(LOGS, logs_segment([logs_request(records)], tenant=tenant))[0]:
+        if table != "log_words":
+            service.client.portal.call(service.store.queries.insert, table, (), block)
 
 
 @pytest.fixture(scope="module")
@@ -90,7 +95,7 @@ def logs_tenant(service):
     order = record("order 4711", at=NOW - 60 * SECOND, span=root, attributes={"user": "alice"})
     store_logs(service.store, logs_request({"web": [order]}), tenant=tenant)
     for owner, end in ((tenant, EARLIER), (fresh_tenant(), NOW - 60 * SECOND)):
-        store_logs(service.store, other_logs(end), tenant=owner)
+        store_other_logs(service, owner, end)
     return tenant
 
 

@@ -215,7 +215,7 @@ EXAMPLES = {
         {
             "severity": ERROR + 1,
             "trace_id": OTHER_TRACE_ID,
-            "attributes": {"a": "sent", "level": "info", "trace_id": TRACE_ID},
+            "attributes": {"a": "sent", "a_extracted": "1", "level": "info", "trace_id": TRACE_ID},
             "marks": STRUCTURED,
         },
     ),
@@ -254,7 +254,7 @@ EXAMPLES = {
     ),
     "exception in attributes": (record("m", attributes={"exception.type": "KeyError"}), {"marks": EXCEPTION}),
     **{
-        f"stack trace of {language}": (record(f"failed\n{stack}"), {"marks": EXCEPTION})
+        f"stack trace of {language}": (record(f"failed\n{stack}"), {"marks": EXCEPTION | DERIVED_SEVERITY})
         for language, stack in {
             "Python": PYTHON_STACK,
             "Java": JAVA_STACK,

@@ -1,7 +1,9 @@
 """Queries without a condition on the tenant, and rows of two tenants for them."""
 
-# Rows of these tables would expire at once.
-CURRENT_TIMES = {"rejects": "received_at"}
+# Without these values, rows would expire at once, or be missing in a view.
+VALUES = {"rejects": {"received_at": "now()"}} | {
+    f"service_edges_{tier}": {"stamp": "1"} for tier in ("1m", "1h", "1d")
+}
 TABLES = """
 SELECT t.name AS name, t.engine AS engine, c.name AS column
 FROM system.tables AS t
@@ -33,10 +35,9 @@ SHAPES = (
 def insert_rows(database, tables, command):
     """Give each table a row of the tenants `own` and `other`. tables: rows of TABLES. command: runs a statement."""
     for name in [table["name"] for table in tables if table["column"] and table["engine"].endswith("MergeTree")]:
-        column = CURRENT_TIMES.get(name)
-        columns, now = (f"tenant, {column}", ", now()") if column else ("tenant", "")
-        rows = f"SELECT arrayJoin(['own', 'other']){now} SETTINGS optimize_on_insert = 0"
-        command(f"INSERT INTO {database}.{name} ({columns}) {rows}")
+        values = {"tenant": "arrayJoin(['own', 'other'])", **VALUES.get(name, {})}
+        rows = f"SELECT {', '.join(values.values())} SETTINGS optimize_on_insert = 0"
+        command(f"INSERT INTO {database}.{name} ({', '.join(values)}) {rows}")
 
 
 async def assert_only_own_rows_are_read(store, settings=None):

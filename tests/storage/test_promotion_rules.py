@@ -40,7 +40,7 @@ def test_every_table_and_view_has_an_entry(store):
 @pytest.mark.enumerates
 def test_history_expires(tables):
     unlimited = [name for name in HISTORY if name not in TTLS and " TTL " not in tables[name]["engine_full"]]
-    assert unlimited == ["metric_limits"]
+    assert unlimited == ["metric_limits", "recounts"]  # these do not grow with time
 
 
 @pytest.mark.enumerates

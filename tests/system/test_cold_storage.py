@@ -23,7 +23,7 @@ COLD = ("--cold-storage-policy=tiered", "--cold-after=2d")
 QUIET = ("--no-alerting", "--no-local-agent")
 OLD = "from=now-5d&to=now-3d"
 _DISKS = """SELECT DISTINCT disk_name FROM system.parts
-WHERE active AND table IN ('spans', 'spans_v2', 'logs') AND max_time < now() - INTERVAL 3 DAY"""
+WHERE active AND table IN ('spans_v2', 'logs') AND max_time < now() - INTERVAL 3 DAY"""
 
 
 @pytest.fixture(scope="module")

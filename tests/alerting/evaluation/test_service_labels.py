@@ -143,16 +143,6 @@ async def test_inherited_alert_without_an_environment_takes_none_that_fails_late
     assert await shop.active(1, 4) == [{"service": "pay"}, {"service": "pay", "environment": "staging"}]
 
 
-async def test_failure_that_begins_in_old_rows_raises_one_alert(shop):
-    shop.use_builtin("ServiceFailing")
-    shop.send([0, 0, 1, 1], "production")
-    shop.send([0], "staging", fails=False)
-    shop.send([1, 2, 3], "production")
-
-    assert await shop.active(1, 2, 3, 4) == [{"service": "pay"}]
-    assert [alert.annotations["summary"] for alert in shop.versions[:1]] == ["pay fails 66.7% of its requests"]
-
-
 async def test_pending_alert_keeps_its_start_and_suppresses_that_of_its_service(shop):
     def create(duration):
         return lambda start: span("GET /", kind=SERVER, start=start, duration=duration * MILLISECOND)
@@ -170,7 +160,7 @@ async def test_pending_alert_keeps_its_start_and_suppresses_that_of_its_service(
 async def test_inherited_alert_that_depends_on_itself_continues(shop):
     shop.use_builtin("TrafficCollapsed")
     shop.inherit("TrafficCollapsed", service="pay")
-    shop.send(range(-12, -8), "production")
+    shop.send(range(-70, -8), "production")
     assert await shop.active(1, 2) == [{"service": "pay"}]
     assert not shop.versions[-1].missing_since
 

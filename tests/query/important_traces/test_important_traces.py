@@ -36,7 +36,7 @@ def keep(service):
 
 def expire(service, tenant, before=START + DAY):
     store = service.store
-    for table, column in {"spans": "ts", "spans_v2": "ts", "logs": "ts", "trace_index": "last"}.items():
+    for table, column in {"spans_v2": "ts", "logs": "ts", "trace_index": "last"}.items():
         where = f"tenant = '{tenant}' AND toUnixTimestamp64Nano({column}) < {before}"
         store.command(f"ALTER TABLE {store.layout.local_table(table)} DELETE WHERE {where} SETTINGS mutations_sync = 2")
 
