@@ -59,7 +59,8 @@ def test_response_that_is_not_http_is_not_printed():
         thread.start()
         result = invoke_command("status", f"--http={address}")
         thread.join()
-    assert result.stderr.startswith(f"Error: no Spanhouse answers at http://{address} (the response is incomplete or not HTTP)")
+    reason = "the response is incomplete or not HTTP"
+    assert result.stderr.startswith(f"Error: no Spanhouse answers at http://{address} ({reason})")
 
 
 @pytest.mark.slow

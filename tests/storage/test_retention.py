@@ -1,4 +1,5 @@
 import time
+from dataclasses import replace
 
 import pytest
 from spanhouse_storage import Retention, apply_retention, migrate
@@ -9,7 +10,7 @@ from tests.support.polling import eventually
 from tests.support.spans import SECOND, SERVER, request, segment, span
 
 DAY = 86_400
-SHORT = Retention(spans=DAY, minutes=2 * DAY, hours=3 * DAY, days=5 * DAY)
+SHORT = Retention(spans=DAY, minutes=2 * DAY, hours=3 * DAY, days=5 * DAY, keeps_pins=False)
 
 
 def insert_old_span(store, directory, days):
@@ -61,7 +62,7 @@ def test_only_changed_tables_are_altered(empty_store):
 
     assert set(tables) == set(TTLS)
     assert apply_retention(empty_store, SHORT) == []
-    without_days = Retention(spans=DAY, minutes=2 * DAY, hours=3 * DAY)
+    without_days = replace(SHORT, days=None)
     by_day = {table for table, ttl in TTLS.items() if ttl.period.startswith("days")}
     assert set(apply_retention(empty_store, without_days)) == by_day != set()
 

@@ -22,6 +22,9 @@ _TIERS = (
 
 
 async def move_versions(upgrade: Upgrade) -> None:
+    # The progress of the first release has the id 1. It does not cover the spans of later ones, which use the id 2.
+    if await upgrade.rows("SELECT 1 FROM edge_progress WHERE id = 2 LIMIT 1"):
+        await upgrade.pool.execute("ALTER TABLE edge_progress DELETE WHERE id = 1", settings={"mutations_sync": 2})
     for tier in _TIERS:
         if has_table(upgrade.store, tier["versions"]):
             await upgrade.wait_for_replicas(tier["edges"])
