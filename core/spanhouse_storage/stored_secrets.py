@@ -1,4 +1,4 @@
-"""The check and the encryption of all stored versions of receivers and checks."""
+"""The stored versions of receivers and checks: their check, their encryption, and the removal of replaced ones."""
 
 # ruff: noqa: S608 - only constants, numbers and encrypted values are inserted into statements
 
@@ -13,6 +13,7 @@ from spanhouse_storage.rows import select_rows
 from spanhouse_storage.secret_keys import SECRET_COLUMNS, SecretColumn, UnreadableSecret
 from spanhouse_storage.sql import literal
 from spanhouse_storage.store import Store
+from spanhouse_storage.table_watch import TableWatch
 
 logger = logging.getLogger("spanhouse")
 
@@ -26,6 +27,7 @@ class StoredSecrets:
     def __init__(self, store: Store) -> None:
         self._store = store
         self._pool = store.open_pool(1, _LIMITS)
+        self._watch = TableWatch(store, *(column.table for column in SECRET_COLUMNS))
 
     async def require_readable(self, lost_key: str | None = None) -> None:
         """Raise UnreadableSecret unless all rows can be decrypted. lost_key: id of a key whose rows are deleted."""
@@ -42,6 +44,18 @@ class StoredSecrets:
                 await self._alter(column, "DELETE", [row["id"] for row in lost_rows])
             for description in sorted(set(map(column.describe, lost_rows))):
                 logger.warning("deleted %s because of secrets_lost_key; create it again", description)
+
+    async def remove_replaced(self) -> None:
+        """Delete the versions that a change or a deletion has replaced, also from the embedded engine's files."""
+        if not self._watch.has_changed():
+            return
+        self._watch.begin()
+        for column in SECRET_COLUMNS:
+            if rows := await select_rows(self._pool, _replaced_sql(column)):
+                await self._alter(column, "DELETE", [row["id"] for row in rows])
+        if self._store.is_embedded:  # also without such rows, because a merge may have replaced them
+            await remove_replaced_parts(self._pool, [column.table for column in SECRET_COLUMNS])
+        self._watch.confirm()
 
     async def encrypt(self) -> None:
         """Encrypt all rows with the current key, and remove their earlier values from the embedded engine's files."""
@@ -73,6 +87,14 @@ class StoredSecrets:
     async def _alter(self, column: SecretColumn, change: str, ids: list[int]) -> None:
         condition = f"{_has_secrets(column)} AND {_row_id(column)} IN {_array(ids)}"
         await self._pool.execute(f"ALTER TABLE {column.table} {change} WHERE {condition}")
+
+
+def _replaced_sql(column: SecretColumn) -> str:
+    kind = f"kind = '{column.kind}'" if column.kind else "true"
+    return f"""
+SELECT {_row_id(column)} AS id FROM {column.table} WHERE {kind}
+QUALIFY {column.column} != '' AND version < max(version) OVER (PARTITION BY tenant, {column.name})
+"""
 
 
 def _has_secrets(column: SecretColumn) -> str:

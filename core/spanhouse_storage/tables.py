@@ -215,7 +215,7 @@ class Deletion(Enum):
     REFERENCES = "what describes the deleted spans and log records"
     NAMES = "the rows of a deleted service, and those with a name that a filter selects"
     POINTS = "the points of deleted series, and the exemplars of deleted spans"
-    SERIES = "the series of a deleted service, and those with the selected address of a flooding client"
+    SERIES = "the series of a deleted service, and those with a selected text or label"
     SHORTCUTS = "all rows of the tenant if spans are selected, because queries can read the spans instead"
     COUNTS = "nothing else, because the rows have no text of spans or log records"
 

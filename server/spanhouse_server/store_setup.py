@@ -53,6 +53,7 @@ _CUTOFF_SECONDS = 5.0
 _CLOCK_SECONDS = 5.0
 _ENCRYPTION_WAIT_SECONDS = 60.0
 _ENCRYPTION_SECONDS = 600.0
+_REMOVAL_SECONDS, _EMBEDDED_REMOVAL_SECONDS = 60.0, 5.0
 _RETENTION_WAIT_SECONDS = 20.0
 _RETENTION_RETRY_SECONDS = 10.0
 
@@ -107,7 +108,7 @@ def prepare_for_inserts(store: Store, settings: Settings, stack: AsyncExitStack)
 
 
 async def prepare_secrets(store: Store, settings: Settings, tasks: BackgroundTasks, *, collects: bool) -> None:
-    """Raise ConfigurationError if a secret cannot be decrypted. A collector also encrypts all with the current key."""
+    """Raise ConfigurationError if a secret cannot be decrypted. A collector also encrypts and removes secrets."""
     secrets = StoredSecrets(store)
     try:
         await secrets.require_readable(settings.secrets_lost_key)
@@ -115,6 +116,10 @@ async def prepare_secrets(store: Store, settings: Settings, tasks: BackgroundTas
         raise ConfigurationError(f"{error}. If the key is lost, see docs/operate/secrets.md") from None
     except StoreError as error:  # such as a damaged part. Alerting and checks still fail if they cannot decrypt.
         logger.warning("cannot check the stored secrets: %s", error)
+    if collects:
+        seconds = _EMBEDDED_REMOVAL_SECONDS if store.is_embedded else _REMOVAL_SECONDS
+        removal = Job("remove replaced secrets", secrets.remove_replaced)
+        tasks.start(removal.repeat(seconds, delay=seconds), "replaced-secrets")
     if not (collects and settings.secrets_key_file):
         return
     for path in DataDirectory(settings.data_dir).agent.glob("checks.json*"):  # of the local agent

@@ -3,6 +3,7 @@
 import re
 import secrets
 import shutil
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from zipfile import ZipFile
@@ -159,3 +160,19 @@ def test_lost_key_costs_only_its_receivers_and_checks(installation, tmp_path):
 def test_short_key_is_refused(tmp_path):
     (tmp_path / "key").write_text("k" * 31 + "\n")
     assert "at least 32 random bytes" in refused_start(tmp_path / "data", f"--secrets-key-file={tmp_path / 'key'}")
+
+
+def test_replaced_and_deleted_secrets_leave_the_files(tmp_path):
+    with running_server("up", tmp_path / "data", *NO_AGENT) as server, owner_of(server) as owner:
+        for name, secret in (("pager", "replaced"), ("pager", "current"), ("chat", "deleted")):
+            receiver = {"type": "webhook", "settings": {"url": f"http://127.0.0.1:9/{MARKER}-{secret}"}}
+            assert owner.put(f"/api/v1/receivers/{name}", json=receiver).is_success
+        assert owner.delete("/api/v1/receivers/chat").is_success
+
+        def has_only_the_current_secret():
+            with suppress(FileNotFoundError):  # the engine is removing files
+                kinds = ("replaced", "current", "deleted")
+                return [kind for kind in kinds if places_of(f"{MARKER}-{kind}", server.data_dir)] == ["current"]
+
+        eventually(has_only_the_current_secret)
+        assert {receiver["name"] for receiver in owner.get("/api/v1/receivers").json()["receivers"]} == {"pager", "log"}

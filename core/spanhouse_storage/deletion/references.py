@@ -5,6 +5,7 @@ so it can be repeated after an interruption.
 """
 
 import uuid
+from collections.abc import Sequence
 
 from spanhouse_storage.deletion.mutations import OF_TENANT, Mutations
 from spanhouse_storage.span_columns import IS_ERROR, LIMITED_DURATION, START_NS
@@ -70,7 +71,7 @@ async def correct_traces(mutations: Mutations) -> None:
         in_traces = f"sipHash64(trace_id) IN {traces}"
         await mutations.delete("trace_index", f"day = {day} AND {in_traces}", "trace_id")
         await _insert(mutations, "trace_index", _INDEX_TRACES % f"toDate(ts) = {day} AND {in_traces}")
-        await _remove_exemplars(mutations, f"toDate(ts) BETWEEN {day} - 1 AND {day} + 1", traces)
+        await _remove_dangling_exemplars(mutations, f"toDate(ts) BETWEEN {day} - 1 AND {day} + 1", traces)
         await _correct_arrivals(mutations, str(row["day"]))
     await mutations.delete(REFERENCES, "kind = 'trace'", "kind")
 
@@ -98,14 +99,20 @@ async def _find_unused_keys(mutations: Mutations, hashes: set[int]) -> set[int]:
     return hashes
 
 
-async def _remove_exemplars(mutations: Mutations, in_days: str, traces: str) -> None:
+async def _remove_dangling_exemplars(mutations: Mutations, in_days: str, traces: str) -> None:
     key = "e.trace_id, e.span_id"
     spans = f"FROM spans_v2 WHERE {OF_TENANT} AND {in_days} AND sipHash64(trace_id) IN {traces}"
     has_span = f"sipHash64({key}) IN (SELECT sipHash64(trace_id, span_id) {spans})"
     condition = f"{in_days} AND sipHash64(e.trace_id) IN {traces} AND NOT {has_span}"
+    await remove_exemplars(mutations, condition, ("trace_id", "span_id"))
+
+
+async def remove_exemplars(mutations: Mutations, condition: str, members: Sequence[str]) -> None:
+    """Remove the exemplars `e` that match a condition. members: those that identify them."""
+    key = ", ".join(f"tupleElement(e, '{member}')" for member in members)
     for table in DELETIONS[Deletion.POINTS]:
         for partition, hashes in await mutations.find(f"{table} ARRAY JOIN exemplars AS e", condition, key):
-            is_deleted = f"sipHash64(tupleElement(e, 'trace_id'), tupleElement(e, 'span_id')) IN {hashes}"
+            is_deleted = f"sipHash64({key}) IN {hashes}"
             change = f"exemplars = arrayFilter(e -> NOT {is_deleted}, exemplars)"
             await mutations.update_in(table, partition, change, f"arrayExists(e -> {is_deleted}, exemplars)")
 

@@ -4,6 +4,7 @@ from typing import NamedTuple
 
 from spanhouse_storage.client_addresses import FLOOD_METRIC
 from spanhouse_storage.deletion.mutations import Mutations
+from spanhouse_storage.deletion.references import remove_exemplars
 from spanhouse_storage.deletion.selection import NOTHING, Selection
 from spanhouse_storage.service_names import SERIES_WITH_SERVICES
 from spanhouse_storage.tables import DELETIONS, Deletion
@@ -67,6 +68,12 @@ async def delete_series(mutations: Mutations) -> None:
             await mutations.delete(table, f"(metric, series) IN ({series})", "metric, series")
 
 
+async def delete_exemplars(mutations: Mutations) -> None:
+    """Remove the exemplars whose own attributes are selected."""
+    if mutations.selection.exemplars != NOTHING:
+        await remove_exemplars(mutations, mutations.selection.exemplars, ("ts", "trace_id", "span_id", "attributes"))
+
+
 async def delete_names(mutations: Mutations) -> None:
     for table in DELETIONS[Deletion.NAMES]:
         names = _NAMES[table]
@@ -88,7 +95,7 @@ def _series_condition(selection: Selection) -> str:
         return "true"
     if selection.service:
         return "service = {service:String}"
-    return f"{_IS_FLOOD} AND ({selection.addresses})"
+    return f"({selection.series} OR {_IS_FLOOD} AND ({selection.addresses}))"
 
 
 def _condition(selection: Selection, names: _Names) -> str:

@@ -15,7 +15,7 @@ class Selection:
 
     names: for a row of a rollup with `service_name`, `operation_name` and `other_names`.
     resources: for more resources to delete if no data uses them. quotes: for the text `quotes` of an alert or incident.
-    addresses: for a series of `FLOOD_METRIC`, with the columns of `metric_series`.
+    series: for a row of `metric_series`. addresses: for such a row of `FLOOD_METRIC`. exemplars: for the tuple `e`.
     service: the one whose metrics and rollups are deleted. is_everything: whether the tenant loses all its data.
     """
 
@@ -25,7 +25,9 @@ class Selection:
     names: str = NOTHING
     resources: str = NOTHING
     quotes: str = NOTHING
+    series: str = NOTHING
     addresses: str = NOTHING
+    exemplars: str = NOTHING
     parameters: Mapping[str, Any] = field(default_factory=dict)
     service: str | None = None
     is_everything: bool = False

@@ -15,7 +15,7 @@ from spanhouse_storage.deletion.references import (
     delete_words,
     record_references,
 )
-from spanhouse_storage.deletion.rollups import delete_names, delete_series, delete_shortcuts
+from spanhouse_storage.deletion.rollups import delete_exemplars, delete_names, delete_series, delete_shortcuts
 from spanhouse_storage.deletion.selection import NOTHING
 from spanhouse_storage.store import Store
 from spanhouse_storage.tables import DELETIONS, Deletion
@@ -86,7 +86,7 @@ async def _delete_part(store: Store, mutations: Mutations, pause: Pause, report:
                 total += count
                 report(f"Rows deleted from the table {table}: {total:,}.")
     report("Checking metrics, rollups, resources and attribute keys.")
-    for step in (delete_shortcuts, delete_series, delete_names, delete_unused):
+    for step in (delete_shortcuts, delete_series, delete_exemplars, delete_names, delete_unused):
         async with pause():
             await step(mutations)
 

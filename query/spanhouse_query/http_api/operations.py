@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator,
 from dataclasses import replace
 from typing import Any
 
+from opentelemetry import trace
 from pydantic import BaseModel
 from spanhouse_access.control import AccessControl
 from spanhouse_access.origin import Origin
@@ -20,6 +21,7 @@ from spanhouse_query.http_api.parameters import NoParameters, Parameters, RangeP
 from spanhouse_query.http_api.recent_data import RecentData, TrackQuery
 from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_query.store_access.query_cache import QueryCache
+from spanhouse_query.tracer import TENANT_ATTRIBUTE
 
 
 class Operations:
@@ -98,6 +100,7 @@ class Operations:
         now = self.clock()
         with report_refusals(self.access):
             admission = await admit(self.access, call, permission)
+            trace.get_current_span().set_attribute(TENANT_ATTRIBUTE, admission.tenant)
             arguments = await parse(admission, now)
             await admission.record()
             queries = TenantQueries(self.store, admission.tenant, self.settings, self.cache)

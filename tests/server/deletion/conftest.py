@@ -33,7 +33,7 @@ class Tenant:
             (path := self.directory / uuid.uuid4().hex).write_bytes(data)
             self.store.insert_segment(path, path.name, signal)
         for copy, table in (("important_spans", "spans_v2"), ("important_logs", "logs")):
-            self.store.command(f"INSERT INTO {copy} SELECT * FROM {table} WHERE tenant = '{self.name}'")
+            self.store.command(f"INSERT INTO {copy} SELECT *, 0 FROM {table} WHERE tenant = '{self.name}'")
         return traffic
 
     def send(self, path, body=None, status=200):

@@ -25,7 +25,7 @@ FLOODS = {("shop", "203.0.113.7"), ("shop", "2001:db8::/64"), ("blog", "203.0.11
 )
 def test_selected_addresses_are_deleted_with_their_points(tenant, selection, remaining):
     series = [{"__name__": "traces_flood_share", "service": service, "address": ip} for service, ip in FLOODS]
-    other_metric = {"__name__": "open_connections", "service": "shop", "address": "203.0.113.7"}
+    other_metric = {"__name__": "open_connections", "service": "shop", "address": "203.0.113.8"}
     samples = [(labels, NOW // 10**6, 0.9) for labels in (*series, other_metric)]
     anyio.run(store_series, tenant.store, tenant.name, samples)
 

@@ -150,9 +150,7 @@ def test_searched_text_leaves_the_traces_of_spanhouse_itself(tmp_path):
             server.get_json("/api/v1/logs", q=f'"{text}"')
         eventually(lambda: count_searches() == 2)
 
-        result = run_command(
-            "delete", f'--where="{name}"', "--tenant=_spanhouse", "--yes", f"--data-dir={server.data_dir}"
-        )
+        result = run_command("delete", f'--where="{name}"', "--yes", f"--data-dir={server.data_dir}")
 
         assert (result.returncode, count_searches()) == (0, 1), result.stderr
 

@@ -102,6 +102,8 @@ def select_filtered(tenant: str, filters: Filters, paths: Set[Attribute]) -> Sel
         names=_implied(spans, partial(_in_names, bind)) if spans else NOTHING,
         resources=_implied(any_node, partial(_in_resource, bind, paths)),
         quotes=quotes or NOTHING,
+        series=_select_series(any_node, bind),
+        exemplars=_implied(any_node, partial(_in_exemplar, bind)),
         addresses=_implied(spans, partial(_in_flood, bind)) if spans else NOTHING,
         parameters=bind.parameters,
     )
@@ -151,13 +153,13 @@ def _compile(node: Node, subject: Subject, bind: Bindings, paths: Set[Attribute]
     keys = {name.key for name in names_in(node) if isinstance(name, Attribute)}
     nested = {Attribute(scope, key) for scope in subject.scopes for key in keys}
     attributes = StoredAttributes(keys, nested, paths=paths)
-    search = partial(_contains_anywhere, subject)
+    search = partial(contains_anywhere, subject)
     condition = compile_filter(node, attributes, subject, prefix=f"f{len(bind.parameters)}_", search=search)
     bind.parameters |= condition.parameters
     return condition.sql
 
 
-def _contains_anywhere(subject: Subject, text: str, bind: Bindings) -> str:
+def contains_anywhere(subject: Subject, text: str, bind: Bindings) -> str:
     """Return the condition for a text in any stored place and spelling. A search leaves some out, to be faster."""
     pattern = bind(encoded_text_pattern(text))
     texts, maps = (_LOG_TEXTS, _LOG_MAPS) if subject is LOG else (_SPAN_TEXTS, _SPAN_MAPS)
@@ -213,6 +215,45 @@ def _in_resource(bind: Bindings, paths: Set[Attribute], node: Node) -> str:
             return _compile(replace(node, left=Attribute("log", key)), LOG, bind, paths)
         case Exists(Attribute("any" | "resource", key)):
             return _compile(Exists(Attribute("log", key)), LOG, bind, paths)
+    return NOTHING
+
+
+def _select_series(node: Node, bind: Bindings) -> str:
+    """Select the series whose labels satisfy a filter. A service alone selects none; `--service` does that."""
+
+    def in_series(leaf: Node) -> str:
+        if isinstance(leaf, Compare | In) and leaf.left == Field("service"):
+            return _compile(leaf, LOG, bind, paths=set())
+        return _in_labels(bind, leaf)
+
+    condition = _implied(node, in_series)
+    labels = " OR ".join(_in_labels(bind, leaf) for leaf in leaves(node)) if condition != NOTHING else NOTHING
+    return f"({condition} AND ({labels}))"
+
+
+def _in_labels(bind: Bindings, node: Node) -> str:
+    """Return the condition for the labels of a series or of its resource. A missing label satisfies nothing."""
+    match node:
+        case Contains(text):
+            pattern = bind(encoded_text_pattern(text))
+            in_names = f"arrayExists(x -> match(x, {pattern}), [metric::String, description, scope_name])"
+            own = f"{in_attributes_sql(text, pattern, bind, with_bytes=True)} OR {in_names}"
+        case Compare(Attribute("any" | "resource" as scope), "=" | "=~") | In(Attribute("any" | "resource" as scope)):
+            own = _in_resource(bind, set(), node) if scope == "any" else NOTHING  # a series has the same columns
+        case Exists(Attribute("any" | "resource" as scope)):
+            own = _in_resource(bind, set(), node) if scope == "any" else NOTHING
+        case _:
+            return NOTHING
+    resources = f"SELECT id FROM resources WHERE tenant = {{tenant:String}} AND {_in_resource(bind, set(), node)}"
+    return f"({own} OR resource_id IN ({resources}))"
+
+
+def _in_exemplar(bind: Bindings, node: Node) -> str:
+    match node:
+        case Contains(text):
+            return f"arrayExists(a -> match(concat(a.1, ' ', a.2), {bind(encoded_text_pattern(text))}), e.attributes)"
+        case Compare(Attribute("any", key), "=", value):
+            return f"has(e.attributes, ({bind(key)}, {bind(str(value))}))"
     return NOTHING
 
 

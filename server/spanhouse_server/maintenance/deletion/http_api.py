@@ -4,6 +4,7 @@ import asyncio
 from collections import Counter
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, closing, nullcontext
+from functools import partial
 from typing import Self
 
 from pydantic import Field, field_validator, model_validator
@@ -29,7 +30,13 @@ from spanhouse_storage.promotion.files import PromotionFiles
 from starlette.responses import Response
 
 from spanhouse_server.maintenance.deletion.damaged_parts import find_damaged_parts
-from spanhouse_server.maintenance.deletion.filters import SUBJECTS, find_texts, parse_filters, select_filtered
+from spanhouse_server.maintenance.deletion.filters import (
+    SUBJECTS,
+    find_texts,
+    parse_filters,
+    select_filtered,
+)
+from spanhouse_server.maintenance.deletion.own_traces import find_own_traces
 from spanhouse_server.maintenance.deletion.quarantine import QuarantineSearch
 from spanhouse_server.maintenance.deletion.waiting_data import find_data_directory, store_waiting_data
 from spanhouse_server.maintenance.maintenance import PROGRESS_MEDIA_TYPES, Maintenance, Report
@@ -41,7 +48,7 @@ class DeletionRequest(Parameters):
     """What to delete in the tenant of the request. Exactly one field is required."""
 
     traces: list[str] | None = Field(None, min_length=1, max_length=1000, description="Complete ids of traces.")
-    where: str | None = Field(None, min_length=1, description="Filter for spans and log records.")
+    where: str | None = Field(None, min_length=1, description="Filter for spans, log records and labels of metrics.")
     service: str | None = Field(None, min_length=1, description="A service, with its metrics and rollups.")
     tenant: str | None = Field(None, min_length=1, description="The tenant of the request, to delete all its data.")
 
@@ -144,6 +151,10 @@ async def _run(
                         await store_waiting_data(maintenance, collector, report)
                     await remove_files(store, pool, removable)
                     await delete_selection(store, mutations, quotes, lambda: pause(collector), report)
+                    texts = [()] if request.tenant else quarantine.texts
+                    store_data = partial(store_waiting_data, maintenance, collector, report)
+                    if own_traces := await find_own_traces(pool, selection.tenant, texts, store_data):
+                        await delete_selection(store, own_traces, quotes, lambda: pause(collector), report)
                 refuse_promotion()
                 return answer
 
@@ -187,9 +198,6 @@ async def _count(mutations: Mutations, quarantine: QuarantineSearch) -> Deletion
         f"The filter cannot be checked on all of the quarantine entry {entry}; `spanhouse quarantine drop` removes it."
         for entry in sorted(quarantine.undecided)
     ]
-    resources = f"SELECT id FROM resources WHERE {OF_TENANT} AND {mutations.selection.resources}"
-    if not mutations.selection.service and await mutations.count("metric_series", f"resource_id IN ({resources})"):
-        notes.append("A matching resource stays, because metrics use it. Delete its service to remove it.")
     series_counts = await count_series(mutations)
     return DeletionAnswer(
         tenant=mutations.selection.tenant,

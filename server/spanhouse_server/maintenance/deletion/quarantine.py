@@ -43,7 +43,7 @@ class QuarantineSearch:
         """Search all entries of a directory. Raises OSError."""
         directory = QuarantineDirectory(path)
         for entry in directory.entries():
-            if entry.signal in self.filters:
+            if entry.signal in self.filters or (entry.signal == "metrics" and self.texts):
                 with suppress(FileNotFoundError):  # it was retried or dropped meanwhile
                     self._search(directory, entry, delete=delete)
 
@@ -70,7 +70,7 @@ class QuarantineSearch:
 
     def _filter_request(self, entry: QuarantineEntry, body: bytes) -> tuple[bytes, int]:
         """Return a request without the selected items, and their number."""
-        if (node := self.filters[entry.signal]) == Everything():
+        if (node := self.filters.get(entry.signal)) == Everything():
             return b"", 0
         try:
             request = SIGNALS[entry.signal].request_type.FromString(body)
@@ -81,7 +81,13 @@ class QuarantineSearch:
             for scope in getattr(resource, scopes):
                 members = getattr(scope, items)
                 for index in reversed(range(len(members))):
-                    result = Item.read(entry.signal, resource, scope, members[index]).matches(node)
+                    result: bool | None
+                    if node is None:  # a metric, for a filter of spans or log records
+                        result = self._has_texts(
+                            entry, resource.resource.SerializeToString() + members[index].SerializeToString()
+                        )
+                    else:
+                        result = Item.read(entry.signal, resource, scope, members[index]).matches(node)
                     if result is None:
                         self.undecided.add(entry.id)
                     elif result:
@@ -93,7 +99,7 @@ class QuarantineSearch:
 
     def _is_in_damage(self, entry: QuarantineEntry, data: bytes) -> bool:
         is_of_tenant = mentions_tenant(data, self.tenant)
-        if self.filters[entry.signal] == Everything():
+        if self.filters.get(entry.signal) == Everything():
             return is_of_tenant
         return (is_of_tenant or (self.has_all_tenants and not mentions_tenant(data))) and self._has_texts(entry, data)
 
