@@ -22,6 +22,7 @@ WITH_HASHES := $(COMPILE) --generate-hashes --constraints constraints/dev.txt
 FOR_SERVER := echo pandas | $(WITH_HASHES) --excludes - pyproject.toml
 
 .PHONY: lock
+# The override of wrapt does not apply to the environments of builds, so its pin would be in conflict with the bundle.
 lock: $(UV) ## Update the constraints files from pyproject.toml; UPGRADE=1 also upgrades the existing pins
 	$(COMPILE) $(if $(UPGRADE),--upgrade) --extra demo --extra all --extra kafka --group dev \
 		--constraints constraints/platforms.in --output-file constraints/dev.txt $(PROJECTS) $(BUNDLE)
@@ -29,7 +30,7 @@ lock: $(UV) ## Update the constraints files from pyproject.toml; UPGRADE=1 also 
 	$(FOR_SERVER) --no-emit-package chdb --no-emit-package chdb-core --output-file constraints-cluster.txt
 	$(WITH_HASHES) --python-version 3.11 --extra kafka --output-file constraints-agent.txt \
 		agent/pyproject.toml instrumentation/pyproject.toml
-	$(WITH_HASHES) --output-file constraints/build.txt --group build $(BUNDLE)
+	$(WITH_HASHES) --no-emit-package wrapt --output-file constraints/build.txt --group build $(BUNDLE)
 
 # orjson has wheels only for newer versions of glibc. Elsewhere, the installation builds it.
 FIND_WHEELS := $(PIP_INSTALL) --quiet --dry-run --no-deps --target $(VENV)/empty --only-binary :all: --no-binary orjson
