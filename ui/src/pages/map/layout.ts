@@ -2,6 +2,9 @@
  * Layered graph layout after Sugiyama, Tagawa and Toda (1981): callees are to the right of their callers, or below
  * them. The result does not depend on the order of nodes and edges. The steps in `layout/` speak of columns, and this
  * module turns their result.
+ *
+ * The library dagre (3.1) is too slow for large maps: for 300 nodes, it needs 2 to 4 seconds instead of 0.1. It also
+ * cannot limit the size of a layer, so its drawing of 60 nodes is almost twice as wide and high.
  */
 import { type Arc, removeCycles } from "./layout/cycles";
 import { createLayeredGraph } from "./layout/layered-graph";
