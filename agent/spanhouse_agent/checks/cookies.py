@@ -1,4 +1,8 @@
-"""The cookies that responses set during one attempt (RFC 6265)."""
+"""The cookies that responses set during one attempt (RFC 6265).
+
+`http.cookiejar` follows older rules. It drops a cookie with `Domain=localhost`, sends the cookies of the host `web` to
+`web.local`, and lets 127.0.0.1 set cookies for 10.0.0.1.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Decoding of the body of a response: its compression and its character set."""
+"""Decoding of the body of a response: its compression and its character set.
+
+`webencodings` knows only the character sets of the web, so it would ignore a declaration such as `ibm850` or `cp932`.
+It also decodes `gb2312` and `gbk` without the characters that browsers take from GB 18030, such as the euro sign.
+"""
 
 from __future__ import annotations
 
