@@ -9,14 +9,17 @@ const { OTLPTraceExporter } = require('@opentelemetry/exporter-trace-otlp-proto'
 const { resourceFromAttributes } = require('@opentelemetry/resources');
 const { BatchLogRecordProcessor, LoggerProvider } = require('@opentelemetry/sdk-logs');
 const { MeterProvider, PeriodicExportingMetricReader } = require('@opentelemetry/sdk-metrics');
-const { BatchSpanProcessor, NodeTracerProvider } = require('@opentelemetry/sdk-trace-node');
+const { BatchSpanProcessor, TracerProvider } = require('@opentelemetry/sdk-trace');
 
 const marker = process.argv[2];
 const text = (place) => `node-${place}:${marker}@shop.example`;
 const attributes = (place) => ({ secret: marker, 'list.secret': [marker], note: text(place), [text('key')]: 1 });
 const resource = resourceFromAttributes({ 'service.name': 'node', ...attributes('resource') });
 
-const tracers = new NodeTracerProvider({ resource, spanProcessors: [new BatchSpanProcessor(new OTLPTraceExporter())] });
+const tracers = new TracerProvider({
+  resource,
+  spanProcessors: [new BatchSpanProcessor({ exporter: new OTLPTraceExporter() })],
+});
 const remote = (place) => ({
   traceId: '1'.repeat(32),
   spanId: '2'.repeat(16),
