@@ -9,7 +9,7 @@ pluginSystem.replaceVariable = (text, name, value) => text.replaceAll(`$${name}`
 const requireModule = Module.prototype.require;
 Module.prototype.require = function (name) {
   if (name === "@perses-dev/plugin-system") return pluginSystem;
-  if (name.endsWith("DatasourceEditor")) return {};
+  if (name === "@perses-dev/components" || name.endsWith("DatasourceEditor")) return {};
   return requireModule.call(this, name);
 };
 
