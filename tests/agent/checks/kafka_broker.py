@@ -17,7 +17,7 @@ from tests.support.maven import download_jars
 from tests.support.polling import eventually
 from tests.support.programs import require_program
 
-VERSION = "4.1.0"
+VERSION = "4.4.0"
 SETTINGS = """
 process.roles=broker,controller
 node.id=1

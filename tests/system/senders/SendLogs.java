@@ -5,6 +5,8 @@ import io.opentelemetry.sdk.logs.SdkLoggerProvider;
 import io.opentelemetry.sdk.logs.export.BatchLogRecordProcessor;
 import io.opentelemetry.sdk.resources.Resource;
 import io.opentelemetry.sdk.trace.SdkTracerProvider;
+import io.opentelemetry.sdk.trace.export.SimpleSpanProcessor;
+import io.opentelemetry.sdk.trace.export.SpanExporter;
 
 /** Sends two log records inside a span over gRPC with gzip, and prints the ids of the span. */
 class SendLogs {
@@ -14,7 +16,9 @@ class SendLogs {
                 .setResource(Resource.builder().put("service.name", "java").build())
                 .addLogRecordProcessor(BatchLogRecordProcessor.builder(exporter).build())
                 .build();
-        var span = SdkTracerProvider.builder().build().get("orders").spanBuilder("pay").startSpan();
+        // Without a processor, the SDK gives spans no ids. This one exports nothing.
+        var spans = SimpleSpanProcessor.create(SpanExporter.composite());
+        var span = SdkTracerProvider.builder().addSpanProcessor(spans).build().get("orders").spanBuilder("pay").startSpan();
         try (provider; var scope = span.makeCurrent()) {
             var logger = provider.get("orders");
             logger.logRecordBuilder()

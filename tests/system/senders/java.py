@@ -6,7 +6,7 @@ from pathlib import Path
 from tests.support.maven import download_jars
 from tests.support.programs import require_program
 
-JAVA_SDK = "1.54.1"
+JAVA_SDK = "1.69.1"
 
 
 def run_java(directory, source, *arguments):
