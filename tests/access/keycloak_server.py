@@ -19,7 +19,7 @@ from tests.web_page.browsing import CHROMIUM, QUIET
 
 pytestmark = pytest.mark.timeout(MAX_SECONDS)
 
-VERSION = "26.4.0"
+VERSION = "26.7.3"  # the archives of 26.8 could not be downloaded
 POM = """<project><modelVersion>4.0.0</modelVersion><groupId>test</groupId><artifactId>keycloak</artifactId>
 <version>1</version></project>"""
 SECRET, PASSWORD = "a+b/c=d~e", "purple anchor window garlic"
