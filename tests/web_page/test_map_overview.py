@@ -97,11 +97,22 @@ def test_names_are_complete_and_fit_their_nodes(session: BrowserSession) -> None
         page.get_by_role("button", name="Zoom out").click(click_count=2)
 
 
+def test_accessible_name_begins_with_the_visible_text(session: BrowserSession) -> None:
+    page = session.open(f"/map?{RANGE}")
+    node = page.locator(".node.tone-bad")
+    expect(node).to_have_accessible_name(re.compile(r"^service d-failing 0\.67/s 100% 10 ms failing: Requests 40"))
+
+    page.get_by_role("button", name="Zoom out").click(click_count=2)
+
+    expect(node).to_have_text("d-failing failing")
+    expect(node).to_have_accessible_name(re.compile(r"^service d-failing failing: Requests 40"))
+
+
 def test_problems_stand_out_without_choosing_a_measure(session: BrowserSession) -> None:
     page = session.open(f"/map?{RANGE}")
 
-    expect(page.locator(".node.tone-bad")).to_have_text([re.compile(r"^d-failing0\.67/s100%10 msfailing$")])
-    expect(page.locator(".node.tone-warning")).to_have_text([re.compile(r"^c-slower.*80 ms8(\.0)?. slower$")])
+    expect(page.locator(".node.tone-bad")).to_have_text([re.compile(r"^d-failing 0\.67/s 100% 10 ms failing$")])
+    expect(page.locator(".node.tone-warning")).to_have_text([re.compile(r"^c-slower.*80 ms 8(\.0)?. slower$")])
     expect(page.locator("g.edge.tone-bad")).to_have_attribute("data-id", "service:web>service:d-failing/rpc")
     expect(page.locator("g.edge.tone-warning")).to_have_attribute("data-id", "service:web>service:c-slower/rpc")
     page.get_by_role("button", name="service c-slower").click()

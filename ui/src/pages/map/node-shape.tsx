@@ -2,12 +2,12 @@ import type { NodeType } from "../../api/types";
 import { ICON_PATHS, type IconName } from "../../components/icon";
 import { serviceColour } from "../../components/service-colour";
 import { displayName, formatDuration, formatPercent, formatRate, formatTimeOrDate } from "../../format";
-import { NODE_TYPE_NAMES, describe, nodeFacts } from "./descriptions";
+import { type Facts, NODE_TYPE_NAMES, describe, nodeFacts } from "./descriptions";
 import type { Area } from "./edge-path";
 import { Flag, flagSize } from "./flag";
 import { type GraphNode, nodeId } from "./graph";
 import { type Box, NODE, type Point } from "./layout";
-import { LARGE_NAME, NORMAL_NAME, textWidth, wrapName } from "./node-label";
+import { LARGE_NAME, NORMAL_NAME, textWidth, truncateMiddle, wrapName } from "./node-label";
 import { type Problem, errorRatio } from "./problems";
 import type { DetailLevel } from "./viewport";
 
@@ -34,7 +34,9 @@ interface Props {
 /** A node of the map, with its rate, errors and p95. */
 export function NodeShape({ node, position, problem, isSelected, isDimmed, detail }: Props) {
   const { x, y, width } = position;
-  const ended = !problem && node.rate_until && `until ${formatTimeOrDate(node.rate_until)}`;
+  const ended = detail === "all" && node.rate_until ? `until ${formatTimeOrDate(node.rate_until)}` : undefined;
+  const flag = detail === "none" ? undefined : (problem?.text ?? ended);
+  const figures = detail === "all" ? formatFigures(node) : [];
   return (
     <g
       class={`node ${node.type}${isDimmed ? " dimmed" : ""}${problem ? ` troubled tone-${problem.tone}` : ""}`}
@@ -43,17 +45,34 @@ export function NodeShape({ node, position, problem, isSelected, isDimmed, detai
       role="button"
       tabindex={-1}
       aria-pressed={isSelected}
-      aria-label={describe(`${NODE_TYPE_NAMES[node.type]} ${displayName(node.name)}`, nodeFacts(node))}
+      aria-label={accessibleName(node, flag ? [...figures, flag] : figures)}
     >
       <rect class="outline" x={-width / 2} y={-Y} width={width} height={NODE.height} rx={10} />
       {detail === "names" && <Lines class="large-name" lines={wrapName(node.name, width, LARGE_NAME)} x={0} y={7} step={23} />}
-      {detail === "all" && <Content node={node} width={width} hasColour={node.type === "service" && !problem} />}
-      {detail !== "none" && problem && (
-        <Flag at={flagArea({ x: 0, y: detail === "all" ? 0 : -6, width }, problem.text)} scale={detail === "all" ? 1 : 1.5} {...problem} />
+      {detail === "all" && <Content {...{ node, width, figures }} hasColour={node.type === "service" && !problem} />}
+      {flag && " "}
+      {flag && (
+        <Flag at={flagArea({ x: 0, y: detail === "all" ? 0 : -6, width }, flag)} scale={detail === "all" ? 1 : 1.5} text={flag} tone={problem?.tone} />
       )}
-      {detail === "all" && ended && <Flag at={flagArea({ x: 0, y: 0, width }, ended)} text={ended} tone={undefined} />}
     </g>
   );
+}
+
+/**
+ * Return a name that begins with what the node shows, so that voice control finds it (WCAG 2.5.3): "service cart 2/s 10%
+ * 30 ms failing: Requests …". The spaces between the text elements of a node separate the same words.
+ */
+function accessibleName(node: GraphNode, textsAfterName: readonly string[]): string {
+  const [fullName, shownName] = [displayName(node.name), truncateMiddle(node.name)];
+  const nameFacts: Facts = shownName === fullName ? [] : [["Name", fullName]];
+  return describe([NODE_TYPE_NAMES[node.type], shownName, ...textsAfterName].join(" "), [...nameFacts, ...nodeFacts(node)]);
+}
+
+/** Return the texts below the name of a node: its rate, errors and p95, or one remark. */
+function formatFigures(node: GraphNode): string[] {
+  if (node.type === "user") return [];
+  if (!node.requests) return ["no requests"];
+  return [formatRate(node.rate), formatPercent(errorRatio(node)), formatDuration(node.latency_ns.p95)];
 }
 
 /** Return the place of the flag of a node: on its upper right corner, beside the edges that arrive there. */
@@ -75,7 +94,14 @@ function Lines({ lines, x, y, step, class: name }: Point & { lines: readonly str
   );
 }
 
-function Content({ node, width, hasColour }: { node: GraphNode; width: number; hasColour: boolean }) {
+interface ContentProps {
+  node: GraphNode;
+  width: number;
+  figures: readonly string[];
+  hasColour: boolean;
+}
+
+function Content({ node, width, figures, hasColour }: ContentProps) {
   const [left, lines] = [PADDING - width / 2, wrapName(node.name, width, NORMAL_NAME)];
   const middle = node.type === "user" ? 0 : -10;
   return (
@@ -87,32 +113,30 @@ function Content({ node, width, hasColour }: { node: GraphNode; width: number; h
         style={hasColour ? { stroke: serviceColour(node.name) } : {}}
       />
       <Lines class="node-name" lines={lines} x={left + 23} y={middle + 4.5} step={14} />
-      {node.type !== "user" && <Figures node={node} left={left} y={lines.length > 1 ? 22 : 18} />}
+      {figures.length > 0 && <Figures {...{ node, figures, left }} y={lines.length > 1 ? 22 : 18} />}
     </>
   );
 }
 
-function Figures({ node, left, y }: { node: GraphNode; left: number; y: number }) {
-  if (!node.requests) {
-    return (
-      <text class="figure" x={left} y={y}>
-        no requests
-      </text>
-    );
-  }
-  const [rate, ratio, p95] = [formatRate(node.rate), errorRatio(node), formatDuration(node.latency_ns.p95)];
-  const between = (textWidth(rate, 12) - textWidth(p95, 12)) / 2;
+function Figures({ node, figures, left, y }: Pick<ContentProps, "node" | "figures"> & { left: number; y: number }) {
+  const [first = "", errors, p95] = figures;
   return (
     <>
+      {" "}
       <text class="figure" x={left} y={y}>
-        {rate}
+        {first}
       </text>
-      <text class={node.failing ? "figure tone-bad" : "figure"} x={between} y={y} text-anchor="middle">
-        {formatPercent(ratio)}
-      </text>
-      <text class={node.slowdown ? "figure tone-warning" : "figure"} x={-left} y={y} text-anchor="end">
-        {p95}
-      </text>
+      {p95 && (
+        <>
+          {" "}
+          <text class={node.failing ? "figure tone-bad" : "figure"} x={(textWidth(first, 12) - textWidth(p95, 12)) / 2} y={y} text-anchor="middle">
+            {errors}
+          </text>{" "}
+          <text class={node.slowdown ? "figure tone-warning" : "figure"} x={-left} y={y} text-anchor="end">
+            {p95}
+          </text>
+        </>
+      )}
     </>
   );
 }
