@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterator
+from contextlib import suppress
 from dataclasses import dataclass
 from importlib.metadata import Distribution, distributions
 
@@ -83,9 +84,11 @@ def find_gaps(instrumented_names: Collection[str], *, finds_jobs: bool = False) 
 def find_installed_packages() -> dict[str, Distribution]:
     packages = {}
     for package in distributions():
-        metadata = package.metadata
-        if "Name" in metadata:  # the remains of an interrupted removal have no name
-            packages[_normalize(metadata["Name"])] = package
+        # The remains of an interrupted removal have no metadata. Python 3.15 raises an error for them.
+        with suppress(FileNotFoundError):
+            metadata = package.metadata
+            if "Name" in metadata:
+                packages[_normalize(metadata["Name"])] = package
     return packages
 
 

@@ -10,6 +10,8 @@ from typing import Literal
 from opentelemetry.instrumentation.bootstrap_gen import default_instrumentations, libraries
 from opentelemetry.instrumentation.dependencies import get_dependency_conflicts, get_dist_dependency_conflicts
 from opentelemetry.util._importlib_metadata import EntryPoint, entry_points
+from packaging.requirements import Requirement
+from packaging.utils import canonicalize_name
 
 from spanhouse_instrumentation.jobs.finder.libraries import HAS_MONITORING, WORKERS
 from spanhouse_instrumentation.launcher.gaps import find_gaps, find_installed_packages
@@ -98,6 +100,8 @@ def _find_missing() -> list[InstrumentationStatus]:
     ]
     for row in libraries:
         library = row["library"].partition(" ")[0]
+        if canonicalize_name(Requirement(row["library"]).name) not in installed_packages:
+            continue
         is_supported = has_newer_version(library) or not get_dependency_conflicts([row["library"]])
         if is_supported and library not in _EXCLUDED_LIBRARIES:
             requirements.append((library, row["instrumentation"]))

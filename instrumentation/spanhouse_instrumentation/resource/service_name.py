@@ -87,5 +87,5 @@ def find_version(program: Program) -> str:
     """Return the version of the installed package that contains a program, or an empty string."""
     try:
         return version(program.module.partition(".")[0]) if program.module else ""
-    except PackageNotFoundError:
+    except (PackageNotFoundError, FileNotFoundError):  # the second for the remains of a removal, in Python 3.15
         return ""

@@ -113,7 +113,7 @@ def _import_wrapt() -> None:
 def _find_release(package: str) -> tuple[int, ...]:
     try:
         return _parse_release(version(package))
-    except PackageNotFoundError:
+    except (PackageNotFoundError, FileNotFoundError):  # the second for the remains of a removal, in Python 3.15
         return ()
 
 

@@ -148,9 +148,10 @@ def test_missing_instrumentation_has_install_command(monkeypatch):
 
 
 @pytest.mark.slow
-def test_remains_of_removed_distribution_are_ignored(monkeypatch, tmp_path):
+@pytest.mark.parametrize("name", ["shop", "pymongo"], ids=["unknown", "with an instrumentation"])
+def test_remains_of_removed_distribution_are_ignored(monkeypatch, tmp_path, name):
     previous = list_instrumentations(Settings(), {})
-    (tmp_path / "shop-1.0.dist-info").mkdir()
+    (tmp_path / f"{name}-1.0.dist-info").mkdir()
     monkeypatch.syspath_prepend(tmp_path)
 
     assert list_instrumentations(Settings(), {}) == previous

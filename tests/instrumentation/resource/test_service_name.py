@@ -117,3 +117,11 @@ def test_version_is_that_of_distribution_with_same_name():
     assert find_version(Program(module="flask.app")).startswith("3.")
     assert find_version(Program(module="no_such_distribution")) == ""
     assert find_version(Program(path="flask.py")) == ""
+
+
+@pytest.mark.filterwarnings("ignore:Implicit None:DeprecationWarning")  # of Python 3.12 to 3.14
+def test_remains_of_removed_distribution_give_no_version(monkeypatch, tmp_path):
+    (tmp_path / "shop-1.0.dist-info").mkdir()
+    monkeypatch.syspath_prepend(tmp_path)
+
+    assert not find_version(Program(module="shop"))
