@@ -115,7 +115,8 @@ def instrument(entry_point: EntryPoint) -> None:
 def _load(entry_point: EntryPoint) -> None:
     name = entry_point.name
     try:
-        if is_newer := has_newer_version(name):
+        is_newer = has_newer_version(name)
+        if is_newer and name == "sqlalchemy":
             allow_sqlalchemy_without_greenlet()
         instrumentor = entry_point.load()()
         options = _arguments(name) | provider_options()

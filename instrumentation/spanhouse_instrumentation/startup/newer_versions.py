@@ -9,10 +9,12 @@ from typing import Any
 from opentelemetry.instrumentation.dependencies import get_dependency_conflicts
 from wrapt import wrap_function_wrapper
 
+_NEWER_VERSIONS = {"aiobotocore": "aiobotocore == 4.*", "sqlalchemy": "sqlalchemy == 2.1.*"}
+
 
 def has_newer_version(instrumentation: str) -> bool:
     """Return whether the library of an instrumentation is installed in such a version."""
-    return instrumentation == "sqlalchemy" and get_dependency_conflicts(["sqlalchemy == 2.1.*"]) is None
+    return instrumentation in _NEWER_VERSIONS and get_dependency_conflicts([_NEWER_VERSIONS[instrumentation]]) is None
 
 
 def allow_sqlalchemy_without_greenlet() -> None:
