@@ -17,6 +17,7 @@ def from_code(module, call):
 COMMANDS = {
     "cheroot": from_code("cheroot.wsgi", "Server(('127.0.0.1', PORT), plain.application).start()"),
     "daphne": "daphne -p PORT plain:asgi",
+    "daphne-asgi2": "daphne -p PORT plain:asgi2",
     "gevent": from_code("gevent.pywsgi", "WSGIServer(('127.0.0.1', PORT), plain.application).serve_forever()"),
     "granian-asgi": "granian --port PORT --interface asgi plain:asgi",
     "granian-wsgi": "granian --port PORT --interface wsgi plain:application",
@@ -26,7 +27,7 @@ COMMANDS = {
     "gunicorn-uvicorn": f"{GUNICORN} -k uvicorn.workers.UvicornWorker plain:asgi",
     "hypercorn-asgi": "hypercorn -b 127.0.0.1:PORT plain:asgi",
     "hypercorn-wsgi": "hypercorn -b 127.0.0.1:PORT plain:application",
-    "uvicorn-asgi2": from_code("uvicorn", "run(plain.asgi2, port=PORT, lifespan='on')"),
+    "uvicorn-lifespan": from_code("uvicorn", "run(plain.asgi, port=PORT, lifespan='on')"),
     "uvicorn-reload": "uvicorn --port PORT --reload plain:asgi",
     "uwsgi": f"{UWSGI} -w plain",
     "uwsgi-file": f"{UWSGI} --master --processes 2 --wsgi-file plain.py",
