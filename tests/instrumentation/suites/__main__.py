@@ -4,7 +4,8 @@
     make test-suites ARGS="--python /path/to/python3.13 sqlite3 logging"   # CPython's suites need no checkout
 
 This needs Linux with `unshare` and `ip`, and a Python that includes the package `test`, as those of pyenv do. Put a
-checkout of each library into one directory, with the name of its suite and at the release in requirements.txt.
+checkout or the unpacked sdist of each library into one directory, with the name of its suite and at the release in
+requirements.txt.
 
 The command fails if a test differs that the manual does not list, or if the expected spans or log records do not
 arrive. Other versions of Python can show further differences. Reports and logs are in build/test-suites/. The results
