@@ -19,7 +19,7 @@ _ROOT = Path(__file__).parents[2]
 
 DATABASE = "spanhouse"
 ENGINES = Path(sys.prefix) / "engines"
-OLD_RELEASES = ("26.1", "26.3")
+OLD_RELEASES = ("26.3",)
 RELEASES = (*OLD_RELEASES, "26.9", "newest")
 
 _USER_NAME = "restricted"
@@ -51,7 +51,7 @@ def python_path(release: str, source: object = _ROOT) -> str:
 
 
 class EngineServer:
-    """A context manager that runs the server. release: a directory of `make test-engines`, such as `26.1`.
+    """A context manager that runs the server. release: a directory of `make test-engines`, such as `26.3`.
 
     Old releases cannot listen, so `tests.clickhouse_front` serves them. They let every user read the system tables.
     feature_tier: ClickHouse's setting `allow_feature_tier`; 2 forbids experimental and beta features.

@@ -27,7 +27,7 @@ def assert_complete_rollups(store, order_count):
 
 def test_migration_rebuilds_the_rollups(tmp_path, source, caplog):
     now = time.time_ns()
-    with EngineServer(tmp_path, "26.1") as engine, engine.open() as store:
+    with EngineServer(tmp_path, "26.3") as engine, engine.open() as store:
         spans = orders(now - 5 * MINUTE, now - 2 * HOUR, now - 50 * HOUR)
         write_earlier_store(source, engine.url, spans, database=DATABASE)
 
