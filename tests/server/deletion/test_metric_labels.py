@@ -31,11 +31,11 @@ def store_metrics(tenant):
     [
         (MARKER, {"labelled", "of_resource"}, True),
         (f'user.email = "{MARKER}"', {"labelled", "of_resource"}, True),
-        (f'resource.user.email = "{MARKER}"', {"of_resource"}, False),
+        (f'resource."user.email" = "{MARKER}"', {"of_resource"}, False),
         (f'service = "shop" and user.email = "{MARKER}"', {"labelled"}, False),
         ('service = "shop" or user.email = "other"', set(), False),
         (f'user.email != "{MARKER}" and operation = "pay"', set(), False),
-        (f'span.user.email = "{MARKER}"', set(), False),
+        (f'span."user.email" = "{MARKER}"', set(), False),
     ],
 )
 def test_selected_series_are_deleted(tenant, where, deleted, is_gone):

@@ -249,11 +249,12 @@ def _in_labels(bind: Bindings, node: Node) -> str:
 
 
 def _in_exemplar(bind: Bindings, node: Node) -> str:
+    # A value is stored as protobuf, in which a short text follows two bytes.
     match node:
         case Contains(text):
             return f"arrayExists(a -> match(concat(a.1, ' ', a.2), {bind(encoded_text_pattern(text))}), e.attributes)"
         case Compare(Attribute("any", key), "=", value):
-            return f"has(e.attributes, ({bind(key)}, {bind(str(value))}))"
+            return f"arrayExists(a -> a.1 = {bind(key)} AND substring(a.2, 3) = {bind(str(value))}, e.attributes)"
     return NOTHING
 
 
