@@ -86,10 +86,9 @@ class RenamedLabels(dict[str, str]):
 
 @dataclass(frozen=True, slots=True)
 class Coverage:
-    """The series with other labels that an alert stands for. closes_at: from when it takes no others."""
+    """The series with other labels that an alert stands for. They raise no alerts while it lasts."""
 
-    series: tuple[Labels, ...] = ()
-    closes_at: int | None = None
+    series: tuple[Labels, ...]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -170,7 +169,7 @@ class Alert(Record):
 
     @property
     def automatic_labels(self) -> set[str]:
-        """The names of the labels that no user has written, and that this alert lacked before version 0.5.0."""
+        """The names of the labels that no user has written."""
         names = SERIES_LABELS if self.group.startswith(f"{BUILTIN};") else ()
         return {*self.service_labels, *(name for name in names if name in self.labels)}
 

@@ -8,7 +8,7 @@ from typing import ClassVar, Self
 class Record(ABC):
     """An immutable version of an alert, incident, silence or other object of one tenant.
 
-    Subclasses are frozen dataclasses, which are stored as JSON. A new field therefore needs a default.
+    Subclasses are frozen dataclasses, which are stored as JSON. A new field needs a default, or a migration.
 
     kind: name of the class in the store.
     """

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import numpy as np
 from numpy.typing import NDArray
-from spanhouse_storage.span_columns import HAS_FAILED, IS_ENTRY, IS_TIMED, LIMITED_DURATION
+from spanhouse_storage.span_columns import HAS_FAILED, IS_TIMED, LIMITED_DURATION
 
 from spanhouse_calls.calls import WORKLOAD_VIEW
 from spanhouse_calls.matching import MatchedCalls
@@ -22,7 +22,7 @@ _BUCKET = f"if(duration = 0, {ZERO_BUCKET}, ceil(log2({LIMITED_DURATION}) * {BUC
 # Rows by resource cannot wait for the roles of services. So the collector chooses the classes from the recent days.
 _RECENT_DAYS = "tenant = {tenant:String} AND day >= now() - INTERVAL 4 DAY"
 _NESTED = f"SELECT service, operation FROM ({undecided_operations_sql(_RECENT_DAYS)}) WHERE is_nested"
-IS_REQUEST = f"""(class = 'sidecar' OR class = 'unknown' AND {IS_ENTRY}
+IS_REQUEST = f"""(class = 'sidecar'
     OR class IN ('request', 'stream') AND entry_type != 'repeated'
         AND NOT ({IS_UNDECIDED} AND (service, name) IN ({_NESTED}))
     OR class = 'library' AND service NOT IN (

@@ -32,7 +32,6 @@ MAX_STEP_SECONDS = DAY_S
 HOLD_SECONDS = DAY_S
 _SHORT_HOLD_SECONDS = 60  # in which a machine that has just started can correct its clock
 _STATE = struct.Struct("<5q")
-_STATE_WITHOUT_PAUSES = struct.Struct("<3q")  # of version 0.5.0
 # Ordinary merges delete expired rows too. No statement can stop them before they begin, but these settings can.
 _NO_MERGES = "max_number_of_merges_with_ttl_in_pool = 0, max_parts_to_merge_at_once = 1"
 _RESET_SETTINGS = "RESET SETTING max_number_of_merges_with_ttl_in_pool, max_parts_to_merge_at_once"
@@ -157,11 +156,10 @@ class ExpiryHold:
     def _load(self) -> _State:
         with suppress(OSError, struct.error):
             content = (self._engine / "clock").read_bytes()
-            layout = _STATE if len(content) == _STATE.size else _STATE_WITHOUT_PAUSES
-            state = _State(*layout.unpack(content))
+            state = _State(*_STATE.unpack(content.ljust(_STATE.size, b"\0")))  # fields that a file lacks are 0
             if state.read_at > 0 and 0 <= state.seconds_left <= HOLD_SECONDS:
                 return state
-        # Earlier versions have no such file. The directory of a table changes with each new part.
+        # The file is missing or damaged. The directory of a table changes with each new part.
         times = [path.lstat().st_mtime for path in self._engine.glob("store/*/*")]
         return _State(int(max(times, default=self._clock())))
 

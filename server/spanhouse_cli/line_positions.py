@@ -30,7 +30,7 @@ class Position:
     modified_at: int = 0
     offset: int = 0
     last_bytes: bytes = b""  # before the offset; with the checksum, they identify the content
-    head_checksum: int | None = None  # 0.4.0 saved none
+    head_checksum: int | None = None  # None if it is unknown
     partial_line: bytes = b""
     held_lines: list[bytes] = field(default_factory=list)
     # After a crash, the same lines are sent with the same time, by which the server recognizes a repeated request.

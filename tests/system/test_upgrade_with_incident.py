@@ -1,4 +1,4 @@
-"""An incident that 0.5.0 has announced keeps firing while the current version takes over."""
+"""An incident that an earlier release has announced keeps firing while the current version takes over."""
 
 import time
 
@@ -7,7 +7,7 @@ import pytest
 from tests.alerting.delivery.recipients import http_recipient
 from tests.alerting.service.files import write_files
 from tests.support.command import running_server
-from tests.support.earlier_version import SIXTH_COMMIT, extract_earlier_source
+from tests.support.earlier_version import FIFTH_COMMIT, SIXTH_COMMIT, extract_earlier_source
 from tests.support.polling import eventually
 from tests.support.spans import SECOND, SERVER, request, span
 from tests.system.test_upgrade_with_state import client_of
@@ -20,7 +20,8 @@ ROUTE = {"group_by": ["incident"], "group_interval": "1s"}
 def fail_requests(server, seconds):
     """Send a failed request for each of the last seconds."""
     starts = [time.time_ns() - second * SECOND for second in range(1, seconds + 1)]
-    server.export(request({"cart": [span("GET /cart", kind=SERVER, start=start, error=True) for start in starts]}))
+    spans = [span("GET /cart", kind=SERVER, start=start, error=True) for start in starts]
+    server.export(request({"cart": spans}, environment="production"))
 
 
 def wait_while_failing(server, condition):
@@ -35,8 +36,10 @@ def read_incident(server):
     return next((own for own in server.get_json("/api/v1/incidents")["incidents"] if "cart" in own["services"]), None)
 
 
-def test_incident_keeps_its_id_and_acknowledgement_and_is_not_repeated(tmp_path):
-    earlier = {"cold": True, "PYTHONPATH": extract_earlier_source(tmp_path / "source", SIXTH_COMMIT)}
+# The alerts of 0.4.0 have no environment.
+@pytest.mark.parametrize("commit", [FIFTH_COMMIT, SIXTH_COMMIT], ids=["0.4.0", "0.5.0"])
+def test_incident_keeps_its_id_and_acknowledgement_and_is_not_repeated(tmp_path, commit):
+    earlier = {"cold": True, "PYTHONPATH": extract_earlier_source(tmp_path / "source", commit)}
     with http_recipient() as webhook:
 
         def messages(service):

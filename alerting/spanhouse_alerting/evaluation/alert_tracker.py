@@ -5,12 +5,10 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 import numpy as np
-from spanhouse_query.interface.services import Roles
 
-from spanhouse_alerting.alert import SERIES_LABELS, Alert, Coverage, Labels, fingerprint, severity_of
+from spanhouse_alerting.alert import Alert, Coverage, Labels, fingerprint, severity_of
 from spanhouse_alerting.evaluation import transitions
 from spanhouse_alerting.evaluation.accepted_level import AcceptedLevel, reports_silence
-from spanhouse_alerting.evaluation.coverage import assign_series, family_of, is_unknown, mark_unknown, without_unknown
 from spanhouse_alerting.evaluation.jobs import Job
 from spanhouse_alerting.evaluation.options import EvaluationOptions
 from spanhouse_alerting.evaluation.relabeled import pair_relabeled
@@ -32,7 +30,6 @@ class Observation:
     is_missing: Callable[[Labels, int], bool]
     was_true: Callable[[Labels], bool]
     expand: Expand
-    roles: Roles | None
 
 
 class AlertTracker:
@@ -66,8 +63,6 @@ class AlertTracker:
                 if alert.rule not in rules.ids:
                     self._successors[key] = successor = rules.find_successor(alert)
                     self._orphans[successor].append(key)
-                    if successor and successor.judges_environments and alert.labels.keys().isdisjoint(SERIES_LABELS):
-                        self._alerts[key] = replace(alert, coverage=alert.coverage or Coverage())
         self._initial = dict(self._alerts)
         self._observations: dict[PreparedRule | None, Observation | None] = dict.fromkeys(self._successors.values())
 
@@ -76,7 +71,7 @@ class AlertTracker:
 
     def list_alerts(self, rule: PreparedRule) -> list[Alert]:
         """Return the alerts that a rule had before the round, and those that it may take over."""
-        return [self._initial[key] for key in (*self._keys_by_rule.get(rule.id, ()), *self._orphans.get(rule, ()))]
+        return [self._initial[key] for key in self._list_keys(rule)]
 
     def get(self, key: str) -> Alert | None:
         return self._alerts.get(key)
@@ -100,10 +95,7 @@ class AlertTracker:
     def observe(self, observation: Observation) -> None:
         rule = observation.job.rule
         outputs = {fingerprint(output.labels): output for output in observation.result.outputs}
-        if rule.judges_environments:
-            done = self._advance_families(outputs, observation)
-        else:
-            done = self._advance_relabeled(outputs, observation)
+        done = self._advance_relabeled(outputs, observation)
         for key, output in outputs.items():
             if key not in done and self._may_change(key, rule):
                 self._advance(key, output, observation)
@@ -135,6 +127,9 @@ class AlertTracker:
                 at = observation.job.instants.last if observation else now
                 self.add(key, transitions.resolve(alert, max(at, transitions.changed_at(alert)), "rule deleted"))
 
+    def _list_keys(self, rule: PreparedRule) -> list[str]:
+        return [*self._keys_by_rule.get(rule.id, ()), *self._orphans.get(rule, ())]
+
     def _may_change(self, key: str, rule: PreparedRule) -> bool:
         alert = self._alerts.get(key)
         if alert is None or alert.state == "resolved" or alert.rule == rule.id:
@@ -142,54 +137,29 @@ class AlertTracker:
         return bool(alert.group) and alert.rule not in self._rules.ids
 
     def _advance_relabeled(self, outputs: Mapping[str, Output], observation: Observation) -> set[str]:
-        """Continue the alerts whose series have got more labels, and return their keys and those of the series."""
+        """Continue the alerts that stand for series with other labels. Return their keys and those of the series."""
         rule = observation.job.rule
-        own = {key: self._alerts[key] for key in self._keys_by_rule.get(rule.id, ())}
-        absent = {key: alert for key, alert in own.items() if key not in outputs and alert.rule == rule.id}
-        new_series = {key: output.labels for key, output in outputs.items() if key not in own}
-        pairs = pair_relabeled(absent, new_series, observation.was_true)
-        for key, series_key in pairs.items():
-            self._advance(key, Output(absent[key].labels, outputs[series_key].rows), observation)
-            alert, coverage = self._alerts[key], Coverage((new_series[series_key],))
-            if alert.coverage != coverage:
-                self.add(key, replace(alert, coverage=coverage))
-        return {*pairs, *pairs.values()}
+        alerts = {key: self._alerts[key] for key in self._list_keys(rule) if self._may_change(key, rule)}
+        new_series = {key: output.labels for key, output in outputs.items() if key not in alerts}
+        done = set()
 
-    def _advance_families(self, outputs: Mapping[str, Output], observation: Observation) -> set[str]:
-        """Advance the families in which an alert may stand for other series (coverage.py), and return their keys."""
-        rule, roles = observation.job.rule, observation.roles
-        active_keys = [*self._keys_by_rule.get(rule.id, ()), *self._orphans.get(rule, ())]
-        outputs = {key: Output(mark_unknown(output.labels, roles), output.rows) for key, output in outputs.items()}
-        labels = {key: self._alerts[key].labels for key in active_keys} | {key: outputs[key].labels for key in outputs}
-        vague_keys = [key for key in active_keys if self._alerts[key].coverage]
-        vague_keys += [key for key, output in outputs.items() if is_unknown(output.labels)]
-        families: dict[str, list[str]] = {family_of(labels[key], roles): [] for key in vague_keys}
-        for key in labels if families else ():
-            families.get(family_of(labels[key], roles), []).append(key)
-        for keys in families.values():
-            known_labels = (without_unknown(labels[key]) for key in keys)
-            members = {fingerprint(own): own for own in known_labels}
-            for step in range(observation.job.instants.count):
-                true_outputs = [outputs[key] for key in keys if key in outputs and outputs[key].rows[step] >= 0]
-                self._advance_family(members, true_outputs, observation, step)
-        return {key for keys in families.values() for key in keys}
+        def advance(key: str, coverage: Coverage, series_keys: Sequence[str]) -> None:
+            rows = np.max([outputs[series_key].rows for series_key in series_keys], axis=0)
+            self._advance(key, Output(alerts[key].labels, rows), observation)
+            if self._alerts[key].coverage != coverage:
+                self.add(key, replace(self._alerts[key], coverage=coverage))
+            done.update((key, *series_keys))
 
-    def _advance_family(
-        self, members: Mapping[str, Labels], true_outputs: Sequence[Output], observation: Observation, step: int
-    ) -> None:
-        job, failed = observation.job, observation.result.is_failed
-        active = {key: alert for key in members if (alert := self._alerts.get(key)) and _is_active(alert)}
-        at = job.instants.start + step * job.instants.step
-        indexes, coverages = assign_series(active, [output.labels for output in true_outputs], at)
-        for key, labels in members.items():
-            if self._may_change(key, job.rule):
-                rows = np.full(failed.size, UNKNOWN)
-                if not failed[step]:
-                    rows[step] = true_outputs[indexes[key]].rows[step] if key in indexes else FALSE
-                self._advance(key, Output(labels, rows), observation)
-                alert = self._alerts.get(key)
-                if alert and key in coverages and alert.coverage != coverages[key]:
-                    self.add(key, replace(alert, coverage=coverages[key]))
+        for key, alert in alerts.items():
+            covered = [series_key for series_key in map(fingerprint, alert.series[1:]) if series_key in new_series]
+            if alert.coverage and covered:
+                advance(key, alert.coverage, [key, *covered] if key in outputs else covered)
+        absent = {key: alert for key, alert in alerts.items() if key not in outputs and key not in done}
+        own_absent = {key: alert for key, alert in absent.items() if alert.rule == rule.id}
+        free_series = {key: labels for key, labels in new_series.items() if key not in done}
+        for key, series_key in pair_relabeled(own_absent, free_series, observation.was_true).items():
+            advance(key, Coverage((free_series[series_key],)), [series_key])
+        return done
 
     def _advance_absent(self, keys: Iterable[str], observation: Observation) -> None:
         for key in keys:
@@ -236,8 +206,6 @@ class AlertTracker:
         if row == FALSE:
             return alert
         series, value, url = matrix.labels[row], float(matrix.values[row, step]), self._options.external_url
-        if rule.judges_environments:
-            series = without_unknown(series)
         annotations = rule.definition.annotations.items()
         return replace(
             alert,

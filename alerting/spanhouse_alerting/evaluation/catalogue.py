@@ -51,13 +51,12 @@ class Catalogue:
 
     parts, series: the received metrics, and their number of recent series, by Prometheus name.
     ends: for spans and log records, a time that none is later than, in unix milliseconds; 0 if there are none.
-    roles: None if there are no spans. mesh_names: the names of sidecars and of their workloads.
+    mesh_names: the names of sidecars and of their workloads.
     """
 
     def __init__(
         self, entries: Sequence[CatalogueEntry], ends: Mapping[Signal, float], roles: Roles | None = None
     ) -> None:
-        self.roles = roles
         self.mesh_names = {*roles.workloads, *roles.workloads.values()} if roles else set()
         self.ends = ends
         series = {entry.metric: entry.series for entry in entries}

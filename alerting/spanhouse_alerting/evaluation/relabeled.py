@@ -44,7 +44,7 @@ def pair_relabeled(
     for series_key, labels in series.items():
         for names, keys in waiting.items():
             values = tuple(map(labels.get, names))
-            if values in keys and (len(names) == len(labels) or was_true(labels)):
+            if values in keys and was_true(labels):
                 pairs[keys.pop(values)] = series_key
                 break
     return pairs

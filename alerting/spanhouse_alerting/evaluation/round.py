@@ -21,7 +21,6 @@ from spanhouse_storage import QueryTimeout, StoreError, StoreUnavailable
 from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.evaluation.alert_tracker import AlertTracker, Observation
 from spanhouse_alerting.evaluation.catalogue import Catalogue
-from spanhouse_alerting.evaluation.coverage import list_covered
 from spanhouse_alerting.evaluation.expression import Expression
 from spanhouse_alerting.evaluation.jobs import Job
 from spanhouse_alerting.evaluation.label_index import LabelIndex, filter_in_worker
@@ -142,7 +141,6 @@ class Round:
         call: EventLoopCaller,
     ) -> dict[Job, RuleResult]:
         """Evaluate jobs in a worker thread, and return the results of the recording rules."""
-        roles = reader.catalogue.roles
         waits: defaultdict[Job, list[Wait]] = defaultdict(list)
 
         def fetch(job: Job, read: Read) -> Matrix:
@@ -166,8 +164,8 @@ class Round:
             if name == ALERTS:
                 alert_name = selected_alert_name(read.selector)
                 episodes = [alert for alert in self.alerts.episodes() if alert_name in ("", alert.name)]
-                if job.rule.judges_environments:
-                    episodes = [covered for alert in episodes for covered in list_covered(alert, roles)]
+                if job.rule.is_builtin:  # these compare alerts with series, by their labels
+                    episodes = [replace(alert, labels=labels) for alert in episodes for labels in alert.series]
                 matrix = apply_to_alerts(episodes, read.query, job.instants.step, job.offset)
             else:
                 matrix = self._memory.read(name, read.query)
@@ -194,7 +192,7 @@ class Round:
                 else:
                     is_missing = partial(missing_data.is_missing, inputs)
                     expand, was_true = partial(self._expand, call, job), create_previous_check(job, evaluate)
-                    self.alerts.observe(Observation(job, result, is_missing, was_true, expand, roles))
+                    self.alerts.observe(Observation(job, result, is_missing, was_true, expand))
             except StoreUnavailable, WorkerCancelled:
                 raise
             except Exception as error:  # of any kind, because it must not affect other rules

@@ -44,9 +44,8 @@ class PreparedRule:
         return () if isinstance(self.expression, str) else self.expression.names
 
     @property
-    def judges_environments(self) -> bool:
-        """Whether this is a built-in rule for the requests or calls of services."""
-        return self.group.startswith(f"{BUILTIN};") and "spanhouse_service_" in self.definition.expr
+    def is_builtin(self) -> bool:
+        return self.group.startswith(f"{BUILTIN};")
 
     def continues(self, alert: Alert) -> bool:
         """Return whether this may be the alert's former rule, after it was either edited or moved."""

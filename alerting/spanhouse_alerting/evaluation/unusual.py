@@ -10,8 +10,7 @@ from spanhouse_query.interface.series import METRIC_NAME, Matrix
 from spanhouse_query.interface.tenant_data import InexactCalls, TenantQueries
 from spanhouse_runtime.units import MILLISECOND_NS, SECOND_MS, humanize_duration
 
-from spanhouse_alerting.alert import BUILTIN, Alert, Labels, fingerprint
-from spanhouse_alerting.evaluation.coverage import without_unknown
+from spanhouse_alerting.alert import Alert, Labels, fingerprint
 from spanhouse_alerting.evaluation.read import Read
 from spanhouse_alerting.evaluation.rule_set import PreparedRule
 
@@ -33,7 +32,7 @@ class UnusualReader:
     ) -> tuple[Matrix, InexactCalls | None]:
         """alerts: those of the rule, or of the one that it has replaced."""
         # A user's rule may also fire because a measure is usual, as with `unless`.
-        is_proof = rule.group.startswith(f"{BUILTIN};") or rule.definition.expr.strip().rfind(UNUSUAL_GAUGE) == 0
+        is_proof = rule.is_builtin or rule.definition.expr.strip().rfind(UNUSUAL_GAUGE) == 0
         firing = [
             Firing(labels, alert.active_at // SECOND_MS, alert.rule != rule.id, is_proof)
             for alert in alerts
@@ -59,4 +58,4 @@ class UnusualReader:
 
 
 def _identify(labels: Labels) -> str:
-    return fingerprint({name: value for name, value in without_unknown(labels).items() if name != METRIC_NAME})
+    return fingerprint({name: value for name, value in labels.items() if name != METRIC_NAME})

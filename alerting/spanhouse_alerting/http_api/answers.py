@@ -150,7 +150,9 @@ class CauseAnswer(Answer):
     candidates: list[CandidateAnswer] = Field(description="Nodes at which it may have begun.")
     changes: list[NewVersionAnswer] = Field(description="Versions that appeared shortly before.")
     new_edges: list[NewEdgeAnswer] = Field(description="Edges that appeared shortly before.")
-    determined: Time | None = Field(validation_alias="determined_at", description="Null if an older version did so.")
+    determined: Time | None = Field(
+        validation_alias="determined_at", description="When it was found, if that is known."
+    )
     headline: str = Field(description="Empty, like `lines`, unless this version has found it in traces.")
     lines: list[SummaryLine] = Field(description="The parts of the summary.")
     text: str = Field(description="The strongest evidence in one sentence; empty if the basis is alerts.")

@@ -90,8 +90,7 @@ class Attachment:
 
     def _choose_origins(self, case: Case) -> Collection[str]:
         incident = case.incident
-        # What a user has arranged, or an earlier release has announced, stays together.
-        if incident.is_arranged or incident.noticed_at is None:
+        if incident.is_arranged:  # its alerts stay together
             return {node for alert in _firing(case) for node in self._find_free_origin(alert)}
         origins = [self._choose(alert) for alert in _firing(case) if self._origins.of(alert)]
         # An origin must be below the former one, and below the alerts that the graph does not explain.

@@ -38,12 +38,6 @@ class Case:
         return case
 
     @property
-    def active_at(self) -> int:
-        """When rules noticed the harm. An alert that has come from another origin may be much older."""
-        times = [self.incident.started_at, *(alert.active_at for alert in self.alerts)]
-        return self.incident.noticed_at or min(times)
-
-    @property
     def environments(self) -> set[str]:
         return set(self.incident.environments) or environments_of(self.alerts[:1])
 

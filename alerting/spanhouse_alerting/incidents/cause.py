@@ -94,7 +94,7 @@ async def find_cause(
         return None
 
     involved = nodes | {candidate.node for candidate in cause.candidates}
-    since = case.active_at - _NEW_FOR
+    since = case.incident.noticed_at - _NEW_FOR
     releases = await _read_new_versions(context, involved, since)
     releases = [release for release in releases if not environment or release.environment in (environment, "")]
     releases.sort(key=lambda release: release.service != cause.node)
@@ -175,7 +175,7 @@ async def _explain_alerts(
     end = period.recent.end
     from_onset = await begin_at_onset(context, question, TimeRange(end - _MAX_WINDOW, end))
     # A change after the first alert did not cause it, and its baseline would have the problem.
-    if from_onset.window != question.window and from_onset.window.start <= case.active_at * MILLISECOND_NS:
+    if from_onset.window != question.window and from_onset.window.start <= case.incident.noticed_at * MILLISECOND_NS:
         question, onset = from_onset, from_onset.window.start // MILLISECOND_NS
     explanation = await explain_with_any_baseline(context, question)
     alerts_report_failures = "errors" in types or "slo" in types

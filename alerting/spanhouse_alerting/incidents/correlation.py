@@ -191,7 +191,8 @@ def _forget_past_origins(case: Case, now: int) -> None:
 def _open_empty_case(cases: dict[str, Case], state: TenantState, now: int, alert: Alert) -> Case:
     """Return a case for an origin that takes an alert from another case."""
     incident_id = choose_id(replace(alert, fired_at=now), state, cases)
-    case = cases[incident_id] = Case(Incident(id=incident_id, title="", severity="info", started_at=now), is_new=True)
+    incident = Incident(id=incident_id, title="", severity="info", started_at=now, noticed_at=now)
+    case = cases[incident_id] = Case(incident, is_new=True)
     return case
 
 

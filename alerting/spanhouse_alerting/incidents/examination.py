@@ -112,7 +112,7 @@ async def _examine_case(
 ) -> Outcome:
     incident = case.incident
     seconds = QUERY_SECONDS * 2 ** min(incident.failures, _MAX_DOUBLINGS)
-    period = Period.since(case.active_at, incident.recovered_at or now)
+    period = Period.since(case.incident.noticed_at, incident.recovered_at or now)
     try:
         with limited_queries(queries, now, seconds) as context:
             cause = await find_cause(context, case, graph.of(incident.environments), period, other_nodes(case, cases))

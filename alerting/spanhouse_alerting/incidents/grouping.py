@@ -6,8 +6,6 @@ from functools import cache
 from itertools import chain
 from typing import NamedTuple
 
-from spanhouse_query.interface.services import UNKNOWN_ENVIRONMENT
-
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.incidents.call_graph import Call, CallGraph, Reachability, Symptom, symptom_of
 from spanhouse_alerting.incidents.incident import nodes_of
@@ -27,7 +25,7 @@ def environments_of(alerts: Iterable[Alert]) -> set[str]:
     for alert in alerts:
         series = alert.coverage.series if alert.coverage else ()
         names |= {labels.get("environment", "") for labels in (alert.all_labels, *series)}
-    return names - {"", UNKNOWN_ENVIRONMENT}
+    return names - {""}
 
 
 def are_apart(environments: Set[str], others: Set[str]) -> bool:

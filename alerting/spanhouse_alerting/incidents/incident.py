@@ -87,7 +87,7 @@ class Cause:
     failed_traces: how many were examined. began_here: in how many of them the failure began at `node`. added_ms:
     additional time per request in `node`. traces: ids of examples. candidates: the most probable first. changes,
     new_edges: what is new in the 30 minutes before the incident. headline to attributes: from the explanation.
-    callers: nodes that call `node`, also indirectly. determined_at: None in records of earlier versions.
+    callers: nodes that call `node`, also indirectly. determined_at: when it became that of its incident, if known.
 
     onset: when the requests changed, if the search for the cause has found that.
     is_estimate: whether the evidence is from rollups instead of traces.
@@ -176,7 +176,7 @@ class Incident(Record):
     origin_errors: fingerprints of the first errors of the calls to them; empty for a plain status.
     suspects: other origins of its alerts that had no incident in the last graph.
     shared_alerts: fingerprints of the firing alerts of other incidents that its origins explain too.
-    noticed_at: when its first alert became active, or its origin appeared; None in records of earlier versions.
+    noticed_at: when its first alert became active, or its origin appeared.
     began_at: when its harm began, if that is known.
 
     alerts: fingerprints of all alerts that have belonged to it. services, environments: those that they name.
@@ -199,6 +199,7 @@ class Incident(Record):
     title: str
     severity: Severity
     started_at: int
+    noticed_at: int
     ended_at: int | None = None
     alerts: tuple[str, ...] = ()
     services: tuple[str, ...] = ()
@@ -224,7 +225,6 @@ class Incident(Record):
     origin_errors: tuple[str, ...] = ()
     suspects: tuple[str, ...] = ()
     shared_alerts: tuple[str, ...] = ()
-    noticed_at: int | None = None
     began_at: int | None = None
 
     @property

@@ -29,7 +29,9 @@ def apply_request(request: IncidentRequest, cases: dict[str, Case], state: Tenan
         # An acknowledgement or a silence names the id of its incident, so that id must not get more alerts.
         survivor = next((part for part in parts if not is_handled(part.incident, state, now)), None)
         if survivor is None:
-            survivor = cases[request.id] = Case(Incident(id=request.id, title="", severity="info", started_at=now))
+            noticed_at = min(part.incident.noticed_at for part in parts)
+            merged = Incident(id=request.id, title="", severity="info", started_at=now, noticed_at=noticed_at)
+            survivor = cases[request.id] = Case(merged)
         survivor.incident = replace(survivor.incident, started_at=parts[0].incident.started_at, is_arranged=True)
         for part in parts:
             part.incident = replace(part.incident, provisional_since=None)

@@ -110,9 +110,6 @@ def _plan(router: Router, state: TenantState, now: int, tenant: str) -> _Plan:
     for group_id, members in membership.members.items():
         announced = [member for member in members if member.announced]
         group = state[NotificationGroup].get(group_id) if announced else None
-        if group and group.severity is None:  # an earlier version has announced it, presumably with the present cause
-            group = remember(group, announced, find_cause(members, state))
-            groups[group_id] = group
         if group and members[0].reports_incident:
             lowered = forget_severity(group, members, now, membership.deadlines)
             if lowered is not group:
@@ -347,6 +344,6 @@ def _record_group(
         notification_id=notification.id,
         notified_at=now,
         closed_at=closed_at,
-        severity=previous.severity if previous else None,
+        severity=previous.severity if previous else "info",
     )
     return remember(group, [member for member in members if member.is_listed], find_cause(members, state))

@@ -77,7 +77,7 @@ def remember(group: NotificationGroup, reported: Sequence[Member], cause: Cause 
     severities = [group.severity, *(member.alert.severity for member in reported)]
     return replace(
         group,
-        severity=max(severities, key=_rank) or "info",
+        severity=max(severities, key=_rank),
         cause_node=cause.node if cause else "",
         is_cause_firm=cause is not None and _is_firm(cause),
     )
@@ -123,5 +123,5 @@ def _is_builtin(member: Member) -> bool:
     return member.alert.group.startswith(f"{BUILTIN};")
 
 
-def _rank(severity: Severity | None) -> int:
-    return SEVERITIES.index(severity or "info")
+def _rank(severity: Severity) -> int:
+    return SEVERITIES.index(severity)

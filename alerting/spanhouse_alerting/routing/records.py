@@ -25,7 +25,7 @@ class NotificationGroup(Record):
     """A group whose receiver has been notified.
 
     closed_at: since when it has no alerts.
-    severity: the highest reported one whose alerts have not long ended; None in records of earlier versions.
+    severity: the highest reported one whose alerts have not long ended.
     cause_node: the place of the cause in its last notification, if that had one.
     is_cause_firm: whether that cause was likely and had evidence.
     """
@@ -35,8 +35,8 @@ class NotificationGroup(Record):
     identity: GroupIdentity
     notification_id: str
     notified_at: int
+    severity: Severity
     closed_at: int | None = None
-    severity: Severity | None = None
     cause_node: str = ""
     is_cause_firm: bool = False
 

@@ -189,7 +189,7 @@ class Router:
 def _list_equal_values(alert: Alert, names: Sequence[str], *, is_source: bool) -> Iterator[tuple[str, ...]]:
     """Yield the values by which a source and a target find each other.
 
-    An automatic label also equals a missing one, so that inhibitions from before it existed keep their effect.
+    An automatic label also equals a missing one, because only some alerts can get it.
     """
     labels, automatic, choices = alert.routed_labels, alert.automatic_labels, []
     for name in names:

@@ -48,7 +48,7 @@ groups:
   # A service that has got an environment is not missed under the empty one.
   - alert: ServiceSilent
     expr: |
-      spanhouse_service_unusual{measure="silence", above="100", confirmed="true", environment!="(unknown)"}
+      spanhouse_service_unusual{measure="silence", above="100", confirmed="true"}
       unless on (service, environment) sum by (service) (increase(
         spanhouse_service_requests_total{environment!=""}[5m]))
     labels:
@@ -169,7 +169,7 @@ groups:
   # A service that has got an environment is not missed under the empty one.
   - alert: TrafficCollapsed
     expr: |
-      spanhouse_service_unusual{measure="traffic", below="0.2", confirmed="true", environment!="(unknown)"}
+      spanhouse_service_unusual{measure="traffic", below="0.2", confirmed="true"}
       unless on (service, environment) sum by (service) (increase(
         spanhouse_service_requests_total{environment!=""}[5m]))
     labels:

@@ -11,6 +11,7 @@ from anyio import to_thread
 
 from spanhouse_storage.client_settings import LOAD_SETTINGS
 from spanhouse_storage.cluster.ddl import translate
+from spanhouse_storage.cluster.placement import is_sharded
 from spanhouse_storage.cluster.replicas import wait_for_replicas
 from spanhouse_storage.cluster_admin.growth import count_used_shards
 from spanhouse_storage.config import MIB, QueryLimits
@@ -111,7 +112,8 @@ class Upgrade:
     async def mutate(self, table: str, mutation: str) -> None:
         """Run an UPDATE or DELETE of ALTER TABLE, and wait until all replicas have applied it."""
         self._require_exclusive()
-        await self.pool.execute(f"ALTER TABLE {self.local(table)} {mutation}", settings={"mutations_sync": 2})
+        name = self.local(table) if is_sharded(table, ALL_PLACEMENTS) else table
+        await self.pool.execute(f"ALTER TABLE {name} {mutation}", settings={"mutations_sync": 2})
         await self.wait_for_replicas(table)
 
     async def insert(self, table: str, columns: str, select: str, shard: int, settings: Settings | None = None) -> None:

@@ -45,7 +45,8 @@ class _Job:
         self.reports = {report for report in self.reports | reports if self.settled.at < report.at <= now + HOUR_MS}
 
     def reschedule(self, schedule: Schedule, now: int) -> None:
-        if not schedule.has_same_times(self.rules.schedule):
+        # Without a period, the saved schedule is unknown.
+        if self.rules.schedule.period and not schedule.has_same_times(self.rules.schedule):
             _, state = change_at(self.rules.replay(self.settled, self.reports), now)
             # The run may have been missed only by a wrong schedule, but nothing shows that the job works.
             if state.result and state.result.details.error == MISSED:
@@ -78,8 +79,7 @@ class Jobs:
 
     def __init__(self) -> None:
         self._jobs: dict[str, _Job] = {}
-        self._saved: dict[str, Rules | None] = {}
-        self._without_rules: dict[str, tuple[int, list[tuple[int, int]]]] = {}  # as version 0.3.0 has saved them
+        self._saved: dict[str, Rules] = {}
         self._complete_until = self._saved_until = 0
         self._loaded_at: int | None = None
         self._revision = 0
@@ -102,8 +102,7 @@ class Jobs:
             await self._load(reader, now)
         for name, schedule in schedules.items():
             if name not in self._jobs or self._jobs[name].is_ahead_of(now):  # the clock was set back
-                since, saved = self._without_rules.pop(name, (now, []))
-                self._jobs[name] = _Job(Rules(schedule, since, since), reports={Report(*report) for report in saved})
+                self._jobs[name] = _Job(Rules(schedule, now, now))
         jobs = {name: self._jobs[name] for name in schedules}
         reports = await self._read_reports(reader, jobs, start, now)
         for name, job in jobs.items():
@@ -121,8 +120,7 @@ class Jobs:
     async def save(self, reader: Reader, names: Collection[str]) -> None:
         """Forget all jobs but some. Save them if they are not those of the document, and otherwise now and then."""
         self._jobs = {name: self._jobs[name] for name in names}
-        self._without_rules.clear()
-        watched: dict[str, Rules | None] = {name: job.rules for name, job in self._jobs.items()}
+        watched = {name: job.rules for name, job in self._jobs.items()}
         is_recent = abs(self._complete_until - self._saved_until) < _SAVE_INTERVAL
         if watched == self._saved and (is_recent or not watched):
             return
@@ -160,10 +158,9 @@ class Jobs:
             self._revision, self._saved = 0, {}
         elif document.revision != self._revision:
             content = orjson.loads(document.content)
-            states = _SAVED_JOBS.validate_python(content.get("states", {}))
+            states = _SAVED_JOBS.validate_python(content["states"])
             self._jobs = {name: _Job(*state) for name, state in states.items()}
-            self._without_rules = {name: job for name, job in content.get("jobs", {}).items() if name not in states}
-            self._saved = dict.fromkeys(self._without_rules) | {name: job.rules for name, job in self._jobs.items()}
+            self._saved = {name: job.rules for name, job in self._jobs.items()}
             self._revision = document.revision
             self._complete_until = self._saved_until = content["until"]
 

@@ -9,7 +9,7 @@ import numpy as np
 import orjson
 from spanhouse_alerting.analysis.history import History
 from spanhouse_query.interface.metric_sources import AGENT_JOB
-from spanhouse_query.interface.services import read_recounts, select_requests
+from spanhouse_query.interface.services import read_recount_time, select_requests
 from spanhouse_query.interface.tenant_data import HOUR_TIER, Reader, TimeRange
 from spanhouse_runtime.units import HOUR_MS, MILLISECOND_NS, SECOND_NS
 
@@ -26,7 +26,7 @@ SELECT
     '' AS region, service, intDiv(toUnixTimestamp(start) - {since:Int64}, 3600) AS position,
     spans, requests, timed_requests, errors, duration_sum
 FROM (%s)
-WHERE toUnixTimestamp(start) >= {history_starts:Array(Int64)}[indexOf({recounted:Array(String)}, service::String)]
+WHERE toUnixTimestamp(start) >= {recounted_at:Int64}
 """
 _SURVEY = """
 SELECT region, uniqExact(service) AS services, arraySort(groupUniqArray(position)) AS hours
@@ -65,9 +65,8 @@ class Services:
     async def survey_local(cls, reader: Reader, window: Window) -> Services:
         hours = TimeRange(max(0, window.start) * MILLISECOND_NS, window.end * MILLISECOND_NS)
         red = await select_requests(reader, HOUR_TIER, hours)
-        starts = (await read_recounts(reader, hours)).requests
-        recounts = {"recounted": list(starts), "history_starts": [start // SECOND_NS for start in starts.values()]}
-        return await cls.survey(reader, _LOCAL_REQUESTS % red.sql, window.parameters | red.parameters | recounts)
+        recount = {"recounted_at": await read_recount_time(reader, hours.end) // SECOND_NS}
+        return await cls.survey(reader, _LOCAL_REQUESTS % red.sql, window.parameters | red.parameters | recount)
 
     @classmethod
     async def survey(cls, reader: Reader, requests_sql: str, parameters: Mapping[str, Any]) -> Services:

@@ -23,11 +23,11 @@ from spanhouse_query.interface.services import (
     Service,
     ServicesParameters,
     has_versions,
-    read_recounts,
+    read_recount_time,
     releases,
     services,
 )
-from spanhouse_query.interface.tenant_data import RequestContext, TimeRange
+from spanhouse_query.interface.tenant_data import RequestContext
 from spanhouse_runtime.config_file import format_duration_ms
 from spanhouse_runtime.type_aliases import literals
 from spanhouse_runtime.units import DAY_MS, MILLISECOND_NS, MINUTE_MS, humanize_duration, humanize_measure
@@ -173,12 +173,11 @@ class SectionReader:
     async def _read_regressions(self, context: RequestContext) -> Content:
         values = self.week.range | {"compare": "true"}
         parameters = ServicesParameters.model_validate(values, context={"now": context.reader.now})
+        start, end = parameters.range.start, parameters.range.end
+        if await read_recount_time(context.reader, end) > max(0, start - (end - start)):
+            raise NoData("an upgrade has changed how the requests are counted")
         answer = await services(context, parameters)
-        both_weeks = TimeRange(max(0, 2 * parameters.range.start - parameters.range.end), parameters.range.end)
-        starts = (await read_recounts(context.reader, both_weeks)).requests
         active = [service for service in answer.services if service.previous or service.requests]
-        recounted = [item.service for item in active if starts.get(item.service, 0) > both_weeks.start]
-        active = [service for service in active if service.service not in recounted]
         entries = []
         for service in active:  # the worst is first
             if text := "; ".join(_describe_regressions(service, self.week.end)):
@@ -187,16 +186,12 @@ class SectionReader:
         listed = {entry.title for entry in entries}
         unknown = [item.service for item in active if not (item.service in listed or (item.previous and item.requests))]
         if len(unknown) == len(active):
-            if recounted:
-                raise NoData("an upgrade has changed how the requests are counted")
             raise NoData("no service has requests in both this week and the week before")
         summary = f"{len(entries)} of {len(active) - len(unknown)} services did worse than in the week before"
         has_new_failures = any(item.service in listed and not item.previous for item in active)
         summary += ", or are new and failing." if has_new_failures else "."
         if unknown:
             summary += f" Not compared, for lack of requests in one week: {_name_some(unknown, len(unknown))}."
-        if recounted:
-            summary += f" Not compared, because an upgrade counts them anew: {_name_some(recounted, len(recounted))}."
         return Content(summary, entries)
 
     async def _read_releases(self, context: RequestContext) -> Content:

@@ -108,8 +108,8 @@ async def _find_onset(context: RequestContext, question: Question, searched: Tim
     step = _choose_step(with_history)
     rollups = select_red_source(with_history, context.settings.retention, reader.now, step=step)
     view = await read_view(context, with_history, question)
-    rollups = view.of_history(rollups)
-    hours = view.of_history(select_red_source(with_history.align(HOUR_NS), context.settings.retention, reader.now))
+    rollups = view.of_rollups(rollups)
+    hours = view.of_rollups(select_red_source(with_history.align(HOUR_NS), context.settings.retention, reader.now))
     selection = {"services": sorted(question.services), "operation": question.operation or ""}
     keys = [row["key"] for row in await reader.rows(_KEYS_SQL % hours.sql, hours.parameters | selection)]
     origin = rollups.effective.start // step * step  # the start of step 0

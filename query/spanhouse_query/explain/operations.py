@@ -61,7 +61,7 @@ async def read_totals(context: RequestContext, time_range: TimeRange, question: 
     if time_range.start >= time_range.end:
         return OperationTotals({})
     red = select_red_source(time_range, context.settings.retention, context.reader.now)
-    red = (await read_view(context, time_range, question)).of_history(red)
+    red = (await read_view(context, time_range, question)).of_rollups(red)
     rows = await context.reader.rows(_TOTALS_SQL % red.sql, red.parameters, services=sorted(question.services))
     return OperationTotals({row.pop("key"): _Totals(**row) for row in rows})
 

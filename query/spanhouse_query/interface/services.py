@@ -18,11 +18,11 @@ from spanhouse_query.service_map.topology.health import judge_errors, judge_late
 from spanhouse_query.service_map.topology.topology import TopologyParameters, topology
 from spanhouse_query.services.judgement import find_openings
 from spanhouse_query.services.percentiles import Latency
-from spanhouse_query.services.recounts import read_recounts
 from spanhouse_query.services.releases import ReleasesParameters, has_versions, read_releases, releases
-from spanhouse_query.services.requests import UNKNOWN_ENVIRONMENT, select_requests
+from spanhouse_query.services.requests import select_requests
 from spanhouse_query.services.services import Service, ServicesParameters, services
 from spanhouse_query.store_access.ownership import ENVIRONMENT_SQL, IN_ENVIRONMENT, Ownership, read_recent_ownership
+from spanhouse_query.store_access.recount import read_recount_time
 from spanhouse_query.store_access.roles import Roles, read_roles
 from spanhouse_query.thresholds import (
     FAILING_RATIO,

@@ -24,10 +24,8 @@ from spanhouse_query.services.totals import all_services
 from spanhouse_query.store_access.check_spans import AGENT_SERVICE, IS_NO_CHECK
 from spanhouse_query.store_access.reader import Meta
 
-# Without an entry type, only the root spans that are requests can be told from other spans.
 _WORK_SQL = f"""
-WITH r.kind NOT IN ('server', 'consumer') AS is_other_kind,
-    is_other_kind AND (r.entry_type = 'root' OR r.entry_type = 'unknown' AND r.entry) AS is_root
+WITH r.kind NOT IN ('server', 'consumer') AS is_other_kind, is_other_kind AND r.entry_type = 'root' AS is_root
 SELECT
     r.service::String AS name, sumIf(r.requests, r.entry) AS requests, sumIf(r.errors, r.entry) AS errors,
     sumIf(r.requests, r.entry AND is_root) AS jobs, sumIf(r.errors, r.entry AND is_root) AS job_errors,

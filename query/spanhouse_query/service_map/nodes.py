@@ -213,7 +213,7 @@ def list_services(services: EdgeTable) -> list[ObservedNode]:
 
 
 def _red(context: RequestContext, window: TimeRange, view: RequestView) -> RedSource:
-    return view.of_rollups_and_spans(select_red_source(window, context.settings.retention, context.reader.now))
+    return view.of_rollups(select_red_source(window, context.settings.retention, context.reader.now))
 
 
 async def _read_cached(

@@ -113,7 +113,7 @@ class Listing:
             run_both(self._read_totals(self.red, self.steps, apdex_t), self._read_period(self.previous_range)),
             run_both(self._read_history(), self._read_ownership(may_be_old=self._context.is_refresh)),
         )
-        judgements, _ = await run_both(self._judge(current, previous), self._read_roles(self._select_listed()))
+        judgements, _ = await run_both(self._judge(current), self._read_roles(self._select_listed()))
         entries = list(self._mark(current, previous, history, judgements))
         return sorted(entries, key=self._rank)
 
@@ -154,15 +154,9 @@ class Listing:
     ) -> Iterator[Entry]:
         starts = [row.first_seen for period in (current, previous, history) for row in period.values()]
         periods = Periods(oldest=min(starts, default=0), end=self._elapsed.end, step=self.steps.length)
-        mixed_services = set(self._view.mixed_services)
         for key in dict.fromkeys([*current, *previous, *history]):
-            earlier = history.get(key)
-            if (self._subject.service or key.name) in mixed_services:
-                if key not in current and key not in previous:
-                    continue
-                # Spans of other environments only tell that the service is not new.
-                earlier = earlier and History(0, earlier.first_seen, earlier.first_seen)
-            observation = Observation(current.get(key), previous.get(key), earlier, judgements.get(key, Judgement()))
+            judgement = judgements.get(key, Judgement())
+            observation = Observation(current.get(key), previous.get(key), history.get(key), judgement)
             marks = list(find_marks(observation, periods, can_be_silent=self.role_of(key) == "request"))
             if observation.current or marks:
                 yield Entry(key, observation, marks)
@@ -173,7 +167,7 @@ class Listing:
         self._view = await RequestView.read(
             self._context, time_range, service=subject.service, times_streams=subject.by == "span", **self._view_options
         )
-        self.red = self._view.of_rollups_and_spans(self._select(self.red.effective)[0])
+        self.red = self._view.of_rollups(self._select(self.red.effective)[0])
         # One period of operations is cheaper to add up in ClickHouse.
         if subject.by == "service" or start < self.red.effective.start:
             self._minutes = await read_service_minutes(self._context, time_range, self._view, by=subject.by)
@@ -189,7 +183,7 @@ class Listing:
         start = max(0, min(self.previous_range.start, self._elapsed.end - RECENT))
         period = TimeRange(start // HOUR_NS * HOUR_NS, self.red.effective.end)
         red = select_red_source(period, self._context.settings.retention, self._context.reader.now)
-        return self._view.of_history(red)
+        return self._view.of_rollups(red)
 
     async def _read_totals(self, red: RedSource, steps: Steps, apdex_t: int = 0) -> dict[Key, Totals]:
         if self._minutes is None and not self._keeps_rows:
@@ -206,17 +200,14 @@ class Listing:
             return self._minutes.within(red.effective)
         return await read_service_steps(self._context.reader, red, steps.start, steps.length)
 
-    async def _judge(self, current: Mapping[Key, Totals], previous: Mapping[Key, Totals]) -> dict[Key, Judgement]:
+    async def _judge(self, current: Mapping[Key, Totals]) -> dict[Key, Judgement]:
         source = SampleSource(self._context, repr((self._subject, self._view)), self._read_samples)
-        usual: Mapping[Key, Sample] = _list_samples(previous)
-        day_before = usual_period(self._context, self.red.effective)
-        if not self._view.needs_spans(day_before):  # a day of spans would take too long
-            usual = await source.read_past(day_before)
+        usual = await source.read_past(usual_period(self._context, self.red.effective))
         return await read_judgements(source, self.red.effective, _list_samples(current), usual)
 
     async def _read_samples(self, period: TimeRange) -> dict[Key, Sample]:
         red, steps = self._select(period)
-        red = self._view.of_rollups_and_spans(red)
+        red = self._view.of_rollups(red)
         if self._minutes and self.previous_range.start <= red.effective.start:
             totals = await to_thread.run_sync(add_up_services, self._minutes.within(red.effective), steps)
         else:
@@ -225,13 +216,13 @@ class Listing:
 
     async def _read_period(self, period: TimeRange) -> dict[Key, Totals]:
         red, steps = self._select(period)
-        return await self._read_totals(self._view.of_rollups_and_spans(red), steps)
+        return await self._read_totals(self._view.of_rollups(red), steps)
 
     async def _read_history(self) -> dict[Key, History]:
         reader, before = self._context.reader, self._before(_HISTORY)
         whole_days = TimeRange(before.start // DAY_NS * DAY_NS, before.end)
         red = select_red_source(whole_days, self._context.settings.retention, reader.now)
-        red = self._view.of_history(red)
+        red = self._view.of_rollups(red)
         load = partial(reader.rows, history_sql(self._subject, red.sql), **red.parameters)
         version = reader.store.red_write_count(red.effective.start, red.effective.end)
         key = "history", repr(self._subject), self._view, red.effective

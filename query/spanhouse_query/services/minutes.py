@@ -128,8 +128,6 @@ async def read_service_minutes(
     """
     if finest_tier(time_range.start, context.settings.retention, context.reader.now) is not MINUTE_TIER:
         return None
-    if view.needs_spans(time_range):
-        return None
     summaries = {"service": _SERVICES, "span": _OPERATIONS, "request": _REQUESTS}
     summary = replace(summaries[by], view=view)
     rows = await read_summary(context.reader, summary, [TierRange(MINUTE_TIER, time_range)])

@@ -5,7 +5,6 @@ from dataclasses import replace
 from typing import Annotated, Any, Literal
 
 from pydantic import Field
-from spanhouse_storage.span_columns import CLIENT_ERROR, HAS_FAILED, IS_ENTRY, LIMITED_DURATION
 
 from spanhouse_query.filters.span_filter import SpanFilter
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -15,10 +14,7 @@ from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.request_definition import TEXT, RequestDefinition
 from spanhouse_query.store_access.roles import Roles, read_roles
 from spanhouse_query.store_access.tiers import Tier, TierRange
-from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
-
-UNKNOWN_ENVIRONMENT = "(unknown)"
-"""That of unclassified rows which do not continue in one series of their service."""
+from spanhouse_query.store_access.time_range import TimeRange
 
 _UNTIMED_VALUES = {
     "timed_spans": ("spans", "0"),
@@ -28,22 +24,6 @@ _UNTIMED_VALUES = {
     "duration_max": ("duration_max", "0"),
     "buckets": ("buckets", "map()::Map(Int16, Float64)"),
 }
-# The unclassified rows that red_1m would have if only one environment had sent spans.
-_FROM_SPANS = f"""
-    WITH {LIMITED_DURATION}::UInt64 AS took, {CLIENT_ERROR} AS client_error
-    SELECT
-        toStartOfMinute(ts)::DateTime('UTC') AS start, service, name AS operation, kind, {IS_ENTRY}::Bool AS entry,
-        count() AS spans, sum(adjusted_count) AS requests, sumIf(adjusted_count, {HAS_FAILED}) AS errors,
-        sum(took * adjusted_count) AS duration_sum, min(took) AS duration_min, max(took) AS duration_max,
-        sumMap(map(if(took = 0, -32768, ceil(log2(took) * 32) - 1)::Int16, adjusted_count)) AS buckets,
-        min(ts)::DateTime64(3, 'UTC') AS first_seen, max(ts)::DateTime64(3, 'UTC') AS last_seen,
-        sumMapIf(map(client_error, adjusted_count), client_error != 0) AS client_errors,
-        {{environment:String}}::{TEXT} AS environment, class, ''::{TEXT} AS request, workload, 0. AS graphql_errors,
-        entry_type, 0. AS implied_errors
-    FROM spans_v2
-    WHERE {SPANS_IN_RANGE} AND class = 'unknown' AND service IN {{mixed_services:Array(String)}} AND {IN_ENVIRONMENT}
-    GROUP BY start, service, operation, kind, entry, class, workload, entry_type"""
-
 
 SidecarsParameter = Annotated[
     Literal["true", "false"], Field(description="true: show the sidecars of a service mesh as services of their own.")
@@ -56,7 +36,6 @@ class RequestView(RequestDefinition):
     service, environment: the only ones to read. The name of a sidecar selects that sidecar.
     times_streams: whether the durations of streams count, as they do for a single operation.
     counts_repeated: see `RequestDefinition`.
-    separates_history: whether rows that cannot be compared with newer ones get UNKNOWN_ENVIRONMENT.
     """
 
     def __init__(
@@ -67,7 +46,6 @@ class RequestView(RequestDefinition):
         environment: str | None = None,
         shows_sidecars: bool = False,
         times_streams: bool = False,
-        separates_history: bool = False,
         counts_repeated: bool = False,
     ) -> None:
         shows_sidecars = shows_sidecars or roles.is_sidecar(service or "")
@@ -75,7 +53,6 @@ class RequestView(RequestDefinition):
         self.service = service
         self.environment = environment or None
         self._omits_streams = roles.has_streams and not times_streams
-        self._separates_history = separates_history
         # This binds all values that the SQL for spans needs too.
         self._rollup_sql = self._build_rollup_sql()
         self._key = hashlib.sha256(repr((self._rollup_sql, self._parameters)).encode()).hexdigest()
@@ -99,22 +76,8 @@ class RequestView(RequestDefinition):
             environment=self.environment,
             shows_sidecars=self._shows_sidecars,
             times_streams=not self._omits_streams,
-            separates_history=self._separates_history,
             counts_repeated=self._counts_repeated,
         )
-
-    @property
-    def mixed_services(self) -> list[str]:
-        """The services whose unclassified rows add up the selected environment and others."""
-        return [
-            name
-            for name, values in self.roles.environments.items()
-            if len(values) > 1 and self.environment in values and self.service in (None, name)
-        ]
-
-    def needs_spans(self, time_range: TimeRange) -> bool:
-        """Return whether rollups alone cannot tell the environments in a range apart."""
-        return time_range.start <= self.roles.unclassified_until and bool(self.mixed_services)
 
     def of_rollups(self, red: RedSource) -> RedSource:
         """Return the rows of services instead of the stored ones.
@@ -123,23 +86,6 @@ class RequestView(RequestDefinition):
         `timed_spans` and `timed_requests` are the numbers of durations.
         """
         return replace(red, sql=self._rollup_sql.replace("%s", red.sql), parameters=red.parameters | self._parameters)
-
-    def of_rollups_and_spans(self, red: RedSource) -> RedSource:
-        """Return the same as `of_rollups`, with the rows that need spans."""
-        if not self.needs_spans(red.effective):
-            return self.of_rollups(red)
-        parameters = {**red.parameters, **range_parameters(red.effective), "mixed_services": self.mixed_services}
-        sql = f"{red.sql}\n    UNION ALL{_FROM_SPANS}"
-        return self.of_rollups(RedSource(sql, parameters, red.effective, ["raw", *red.tiers]))
-
-    def of_history(self, red: RedSource) -> RedSource:
-        """Return the same as `of_rollups`, but with all environments of `mixed_services`."""
-        if not self.mixed_services:
-            return self.of_rollups(red)
-        rows = RequestView(self.roles, service=self.service, shows_sidecars=self._shows_sidecars).of_rollups(red)
-        condition = "environment = {environment:String} OR service IN {mixed_services:Array(String)}"
-        parameters = {**rows.parameters, "environment": self.environment, "mixed_services": self.mixed_services}
-        return replace(rows, sql=f"SELECT * FROM ({rows.sql}\n    ) WHERE {condition}", parameters=parameters)
 
     def of_spans(self, where: SpanFilter, *, only_requests: bool = False) -> SpanFilter:
         """Limit a filter to the spans of the service and environment."""
@@ -153,13 +99,12 @@ class RequestView(RequestDefinition):
         return replace(where, sql=" AND ".join(conditions), parameters=where.parameters | self._parameters)
 
     def _build_rollup_sql(self) -> str:
-        environment = self._environment()
         conditions = self._is_visible("s.", "s.start")
         if self.service is not None:
             conditions.append(f"s.service IN {self._bind_stored_names(self.service)}")
         if self.environment:
             self._parameters["environment"] = self.environment
-            conditions.append(f"{environment} = {{environment:String}}")
+            conditions.append("s.environment = {environment:String}")
         is_timed = self._is_timed("s.")
         durations = ", ".join(
             f"if({is_timed}, s.{column}, {empty}) AS {name}" if self._omits_streams else f"s.{column} AS {name}"
@@ -167,27 +112,14 @@ class RequestView(RequestDefinition):
         )
         return f"""
     SELECT
-        start, {self._service("s.")} AS service, {environment} AS environment, operation,
+        start, {self._service("s.")} AS service, environment, operation,
         if(s.request = '', s.operation, s.request)::{TEXT} AS request, kind,
-        {self._is_request("s.", "s.entry", "s.start")}::Bool AS entry, spans, requests,
+        {self._is_request("s.", "s.start")}::Bool AS entry, spans, requests,
         s.errors + s.implied_errors + s.graphql_errors AS errors, client_errors, first_seen, last_seen,
-        entry_type, implied_errors, {durations}
+        entry_type, {durations}
     FROM (%s
     ) AS s
     WHERE {" AND ".join(conditions) or "true"}"""
-
-    def _environment(self) -> str:
-        """Return the stored environment. An unclassified row has that of its service, if this has only one."""
-        roles = self.roles
-        environments = {
-            name: values[0] for name, values in roles.environments.items() if len(values) == 1 and values[0]
-        }
-        if self._separates_history:
-            environments |= dict.fromkeys(sorted(roles.recounted), UNKNOWN_ENVIRONMENT)
-        if not environments:
-            return "s.environment"
-        inferred = self._look_up("environment", environments, "s.", "s.environment")
-        return f"if(s.class = 'unknown', {inferred}, s.environment)::{TEXT}"
 
     def _bind_stored_names(self, service: str) -> str:
         stand_ins = [] if self._shows_sidecars else self.roles.stand_ins(service)

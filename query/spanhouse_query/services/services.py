@@ -204,14 +204,12 @@ async def _common_fields(
 ) -> dict[str, Any]:
     red, is_compared = listing.red, parameters.compare == "true"
     totals = [entry.observation.current for entry in entries if entry.observation.current]
-    start = listing.previous_range.start if is_compared else red.effective.start
     return {
         "environments": list_environments(owners) if is_compared else None,
         "previous": format_range(listing.previous_range) if is_compared else None,
         "meta": await context.reader.meta(
             effective=red.effective,
             tiers=red.tiers,
-            kept_from=context.spans_missing_before(start) if "raw" in red.tiers else None,
             sampling=summarize_sampling(sum(row.spans for row in totals), sum(row.requests for row in totals)),
         ),
     }

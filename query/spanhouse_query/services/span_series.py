@@ -175,8 +175,7 @@ async def read_rollups(
     retention, now = context.settings.retention, context.reader.now
     effective, step = align_to_rollups(context, parameters, step)
     red = select_red_source(effective, retention, now, step=None if step == effective.end - effective.start else step)
-    red = view.of_rollups_and_spans(red)
+    red = view.of_rollups(red)
     bound |= {**red.parameters, **range_parameters(effective), **parameters.names, "step": step}
     bound |= parameters.lists
-    kept_from = context.spans_missing_before(effective.start) if "raw" in red.tiers else None
-    return SpanSeries(await context.reader.rows(sql(red.sql), bound), effective, step, red.tiers, kept_from)
+    return SpanSeries(await context.reader.rows(sql(red.sql), bound), effective, step, red.tiers)

@@ -182,7 +182,7 @@ class Meta(BaseModel, coerce_numbers_to_str=True):
     without_environment: int | None = Field(
         None,
         description="Set if calls are left out that may belong to the requested environment: how many. Their service "
-        "runs in several, and they were stored without one, for example before release 0.5.",
+        "runs in several, and they were stored without one.",
     )
     rolled_up: str | None = Field(
         None,

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from spanhouse_calls.nested_operations import IS_UNDECIDED
-from spanhouse_storage.span_columns import IS_ENTRY, IS_TIMED
+from spanhouse_storage.span_columns import IS_TIMED
 
 from spanhouse_query.store_access.ownership import IN_ENVIRONMENT
 from spanhouse_query.store_access.roles import NEVER, ByEnvironment, Roles
@@ -33,7 +33,7 @@ class RequestDefinition:
     @property
     def is_request_span(self) -> str:
         """SQL for whether a span is a request. It needs `parameters`."""
-        conditions = [self._is_request("", IS_ENTRY, "ts"), *self._is_visible("", "ts")]
+        conditions = [self._is_request("", "ts"), *self._is_visible("", "ts")]
         return f"({' AND '.join(conditions)})"
 
     @property
@@ -50,12 +50,9 @@ class RequestDefinition:
     def parameters(self) -> Mapping[str, Any]:
         return self._parameters
 
-    def _is_request(self, prefix: str, is_entry: str, time: str) -> str:
-        """Return the definition of a request. is_entry: the rule for unclassified rows."""
-        conditions = [
-            f"{prefix}class IN ('request', 'stream') AND {self._begins_work(prefix)}",
-            f"{prefix}class = 'unknown' AND {is_entry}",
-        ]
+    def _is_request(self, prefix: str, time: str) -> str:
+        """Return the definition of a request."""
+        conditions = [f"{prefix}class IN ('request', 'stream') AND {self._begins_work(prefix)}"]
         for name, until in (("library", self.roles.libraries_until), ("sidecar", self._counted_sidecars())):
             if until:
                 conditions.append(f"{prefix}class = '{name}' AND {self._is_before(name, until, prefix, time)}")

@@ -24,14 +24,14 @@ SERVER spans with a local parent. `spanhouse_calls` has their rules.
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, NamedTuple
+from itertools import product
+from typing import Any
 
 from spanhouse_calls.nested_operations import IS_UNDECIDED, undecided_operations_sql
 from spanhouse_calls.unmarked_streams import MAY_BE_STREAM, unmarked_streams_sql
-from spanhouse_runtime.units import DAY_NS, MILLISECOND_NS, MINUTE_NS, SECOND_NS, round_up
+from spanhouse_runtime.units import DAY_NS, MINUTE_NS, SECOND_NS
 from spanhouse_storage.span_columns import ID_PLACEHOLDER, OTHER_NAMES
 
-from spanhouse_query.store_access.ownership import Ownership, read_ownership
 from spanhouse_query.store_access.reader import SMALL_READ, Reader
 from spanhouse_query.store_access.time_range import MAX_STORED_TIME, TimeRange
 
@@ -41,8 +41,6 @@ NEVER = (1 << 32) - 1
 # Built-in rules look back two days. All ranges within these days share their roles, and so their cached summaries.
 _RECENT = 3 * DAY_NS
 _MAX_AGE = MINUTE_NS
-# Rules compare with earlier rows only if the class of a span changes less than these shares of the requests.
-_MAX_OMITTED_SHARE, _MAX_GRAPHQL_ERROR_SHARE = 0.1, 0.01
 # As in budget.rs. With fewer names, `(id)` is a part of a real one, such as `findById(id)`.
 _SMALLEST_BUDGET = 200
 
@@ -56,10 +54,8 @@ def _first_days(condition: str) -> str:
 
 
 # An application shows the requests that its sidecar passes on.
-_IS_FROM_SIDECAR = (
-    "workload = '' AND (kind = 'server' AND class != 'unknown'"
-    " OR kind != 'consumer' AND class IN ('request', 'stream') AND entry_type = 'remote')"
-)
+_IS_FROM_SIDECAR = """workload = ''
+    AND (kind = 'server' OR kind != 'consumer' AND class IN ('request', 'stream') AND entry_type = 'remote')"""
 _IN_DAYS = """tenant = {tenant:String} AND day BETWEEN toDateTime({first:UInt32}) AND toDateTime({last:UInt32})
     AND toStartOfMonth(day) >= toStartOfMonth(toDateTime({first:UInt32}, 'UTC'))"""
 _UNDECIDED_SQL = undecided_operations_sql(_IN_DAYS) + "ORDER BY service, operation"
@@ -68,20 +64,12 @@ _SQL = f"""
 SELECT
     service::String AS name,
     max(workload)::String AS workload_name,
-    {_first_days("workload != '' OR class = 'unknown'")} AS sidecar_days,
+    {_first_days("workload != ''")} AS sidecar_days,
     {_first_days("class = 'library'")} AS library_days,
-    {_first_days("class IN ('request', 'stream') OR class = 'unknown' AND entry AND kind IN ('server', 'consumer')")}
-        AS request_days,
+    {_first_days("class IN ('request', 'stream')")} AS request_days,
     {_first_days(_IS_FROM_SIDECAR)} AS server_days,
     max({IS_UNDECIDED}) AS has_undecided,
-    {_first_days("kind = 'server' AND class = 'unknown'")} AS unclassified_server_days,
     max(class IN ('request', 'stream', 'library') AND workload = '') AS has_own_requests,
-    toUnixTimestamp64Milli(maxIf(last_seen, class = 'unknown')) AS last_unclassified,
-    toUnixTimestamp64Milli(maxIf(last_seen, class != 'unknown' AND entry_type = 'unknown')) AS last_untyped,
-    toUnixTimestamp64Milli(minIf(first_seen, entry_type != 'unknown')) AS first_typed,
-    sumIf(requests, entry AND class != 'unknown') AS classified,
-    sumIf(requests, entry AND class IN ('none', 'stream', 'library', 'sidecar')) AS omitted,
-    sum(graphql_errors) AS graphql_failures,
     max(class = 'stream') AS has_streams,
     max({MAY_BE_STREAM}) AS has_long_calls,
     max(operation = '{OTHER_NAMES}' OR request = '{OTHER_NAMES}' OR position(operation, '{ID_PLACEHOLDER}') > 0)
@@ -93,16 +81,9 @@ ORDER BY name
 """
 
 
-class Upgrade(NamedTuple):
-    """The start of a service's first minute with entry types, and the end of its last one without, in nanoseconds."""
-
-    first_new: int
-    earlier_end: int
-
-
 @dataclass(frozen=True, slots=True)
 class Roles:
-    """Facts about the services of a tenant, by their stored names. Rows without a class are called unclassified.
+    """Facts about the services of a tenant, by their stored names.
 
     workloads: the workload of each sidecar. It is the sidecar's own name if its application has that name too.
     sidecars_until: the sidecars that stand for their workload, with the time at which that began to send SERVER spans.
@@ -110,10 +91,6 @@ class Roles:
     nesting: the services whose spans with the entry types `local` and `step` are no requests.
     leaked: the services and operations that are exceptions to `nesting`.
     unmarked_streams: the services and RPC methods that are streams, although their spans do not say so.
-    environments: of each service with unclassified rows, the environments that these may have.
-    recounted: the services whose unclassified rows cannot be compared with their other rows.
-    upgrades: of the services that have rows with and without entry types (services/recounts.py).
-    unclassified_until: the latest unclassified span of services with several environments, in unix nanoseconds.
     over_budget: the services that had more span names than their budget.
     """
 
@@ -123,10 +100,6 @@ class Roles:
     nesting: Sequence[str]
     leaked: Sequence[tuple[str, str]]
     unmarked_streams: Sequence[tuple[str, str]]
-    environments: Mapping[str, Sequence[str]]
-    recounted: frozenset[str]
-    upgrades: Mapping[str, Upgrade]
-    unclassified_until: int
     over_budget: frozenset[str]
     has_streams: bool
 
@@ -172,14 +145,10 @@ async def _load(reader: Reader, days: TimeRange) -> Roles:
         return await reader.rows_with(SMALL_READ, sql, parameters) if any(row[column] for row in rows) else []
 
     streams, undecided = await read_if("has_long_calls", _STREAMS_SQL), await read_if("has_undecided", _UNDECIDED_SQL)
-    has_unclassified = any(row["last_unclassified"] for row in rows)
-    ownership = await read_ownership(reader, days.start) if has_unclassified else {}
-    return _find_roles({row["name"]: row for row in rows}, ownership, streams, undecided)
+    return _find_roles({row["name"]: row for row in rows}, streams, undecided)
 
 
-def _find_roles(
-    services: Mapping[str, _Row], ownership: Mapping[str, Ownership], streams: Sequence[_Row], undecided: Sequence[_Row]
-) -> Roles:
+def _find_roles(services: Mapping[str, _Row], streams: Sequence[_Row], undecided: Sequence[_Row]) -> Roles:
     workloads = {
         name: name if row["has_own_requests"] else row["workload_name"]
         for name, row in services.items()
@@ -189,7 +158,7 @@ def _find_roles(
     request_days = defaultdict(list, {name: [row["request_days"]] for name, row in services.items()})
     for name, workload in workloads.items():
         sidecar_days = services[name]["sidecar_days"]
-        server_days = _list_server_days(services.get(workload), shares_name=workload in workloads)
+        server_days = [services[workload]["server_days"]] if workload in services else []
         if until := _find_ends(sidecar_days, server_days):
             sidecars_until[name] = until
             request_days[workload].append({key: day for key, day in sidecar_days.items() if day < until[key]})
@@ -199,15 +168,6 @@ def _find_roles(
     }
     nesting = sorted({row["service"] for row in undecided if row["is_nested"]})
     leaked = [(row["service"], row["operation"]) for row in undecided if not row["is_nested"]]
-    environments = {
-        name: ownership.get(name, Ownership()).environments
-        for name, row in services.items()
-        if row["last_unclassified"]
-    }
-    mixed = [name for name, values in environments.items() if len(values) > 1]
-    changed = [name for name in environments if _has_changed(services[name])]
-    # Library calls and sidecars that stand for the requests of a service still count as before.
-    recounted = {*mixed, *(set(changed) - libraries_until.keys() - sidecars_until.keys())}
     return Roles(
         workloads=workloads,
         sidecars_until=sidecars_until,
@@ -215,20 +175,9 @@ def _find_roles(
         nesting=nesting,
         leaked=[(service, operation) for service, operation in leaked if service in nesting],
         unmarked_streams=[(row["service"], row["operation"]) for row in streams],
-        environments=environments,
-        recounted=frozenset(name for name in recounted if services[name]["classified"]),
-        upgrades={name: upgrade for name, row in services.items() if (upgrade := _find_upgrade(row))},
-        unclassified_until=max((services[name]["last_unclassified"] for name in mixed), default=0) * MILLISECOND_NS,
         over_budget=frozenset(name for name, row in services.items() if row["is_over_budget"]),
         has_streams=bool(streams) or any(row["has_streams"] for row in services.values()),
     )
-
-
-def _list_server_days(workload: Mapping[str, Any] | None, *, shares_name: bool) -> list[ByEnvironment]:
-    """Return when an application first sent SERVER spans. Unclassified ones may be of a sidecar with its name."""
-    if workload is None or (shares_name and not workload["server_days"]):
-        return []
-    return [workload["server_days"], workload["unclassified_server_days"]]
 
 
 def _find_ends(first_days: ByEnvironment, successors: Sequence[ByEnvironment]) -> ByEnvironment:
@@ -236,26 +185,9 @@ def _find_ends(first_days: ByEnvironment, successors: Sequence[ByEnvironment]) -
 
     Spans without an environment, as most sidecars send them, may belong to each.
     """
-    pairs = [pair for days in successors for pair in days.items()]
-    ends = {
-        own: min((day for other, day in pairs if own == other or not own or not other), default=NEVER)
-        for own in sorted(first_days)
-    }
-    return ends if any(day < ends[own] for own, day in first_days.items()) else {}
-
-
-def _find_upgrade(service: Mapping[str, Any]) -> Upgrade | None:
-    # The reduced mode also writes unclassified rows after an upgrade.
-    first_new = service["first_typed"] * MILLISECOND_NS
-    last_earlier = max(service["last_untyped"], min(service["last_unclassified"], service["first_typed"]))
-    if not first_new or not last_earlier:
-        return None
-    return Upgrade(first_new // MINUTE_NS * MINUTE_NS, round_up(last_earlier * MILLISECOND_NS + 1, MINUTE_NS))
-
-
-def _has_changed(service: Mapping[str, Any]) -> bool:
-    """Return whether classes give a service clearly other figures than the rule for unclassified spans."""
-    return bool(
-        service["omitted"] > _MAX_OMITTED_SHARE * service["classified"]
-        or service["graphql_failures"] > _MAX_GRAPHQL_ERROR_SHARE * service["classified"]
-    )
+    ends = dict.fromkeys(sorted(first_days), NEVER)
+    for environment, days in product(first_days, successors):
+        for other, day in days.items():
+            if environment == other or not environment or not other:
+                ends[environment] = min(ends[environment], day)
+    return ends if any(day < ends[environment] for environment, day in first_days.items()) else {}

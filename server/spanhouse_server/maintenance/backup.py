@@ -18,6 +18,7 @@ from spanhouse_storage.backup.archive import SettingRows, open_archive
 from spanhouse_storage.backup.creation import back_up_all, back_up_settings
 from spanhouse_storage.backup.settings import encrypt_settings, restore_settings
 from spanhouse_storage.damage.parts import Damage
+from spanhouse_storage.migrations import convert_document
 from starlette.responses import Response
 
 from spanhouse_server.maintenance.maintenance import PROGRESS_MEDIA_TYPES, Maintenance, Report
@@ -65,7 +66,9 @@ async def restore_backup_settings(
     def read(report: Report) -> tuple[SettingRows, BackupFile]:
         with open_archive(Path(parameters.body.path)) as archive:
             archive.verify(report, skips_damaged=True)
-            return encrypt_settings(archive.read_settings(), maintenance.store.secret_keys), _describe(archive.path)
+            settings = archive.read_settings()
+            settings = {**settings, "documents": list(map(convert_document, settings.get("documents", ())))}
+            return encrypt_settings(settings, maintenance.store.secret_keys), _describe(archive.path)
 
     async def work(report: Report) -> BackupFile:
         settings, file = await asyncio.to_thread(read, report)

@@ -6,14 +6,17 @@ from spanhouse_alerting.commits.encoding import RecordDecoder, encode_record
 from spanhouse_alerting.evaluation import service_labels
 from spanhouse_alerting.files.simple_rule import SimpleRule
 from spanhouse_alerting.rules import builtin_groups
+from spanhouse_storage.migrations.one_layout.alert_series import cover_series
 
 from tests.alerting.evaluation.scenario import Scenario, at, group
+from tests.migrations.old_records import read_versions, run_steps, store_record
 from tests.query.service import Service
 from tests.support.request_kinds import proxy_span
 from tests.support.spans import CLIENT, MILLISECOND, SERVER, key_values, request, span
 
 pytestmark = [pytest.mark.anyio, pytest.mark.slow]
 
+GROUP = "builtin;services"
 RULES = {rule.name: rule for own in builtin_groups().values() for rule in own.rules}
 
 
@@ -31,13 +34,17 @@ class Shop(Scenario):
         self.service.feed([export], tenant=self.queries.tenant, received_at=starts[-1])
 
     def use_builtin(self, *names):
-        self.groups = {"builtin;shop": group(*(RULES[name].model_dump(by_alias=True, mode="json") for name in names))}
+        self.groups = {GROUP: group(*(RULES[name].model_dump(by_alias=True, mode="json") for name in names))}
 
-    def inherit(self, name, state="firing", **labels):
-        """Add an alert that 0.4.0 has begun at minute 0."""
+    async def inherit(self, name, state="firing", **labels):
+        """Add an alert that 0.4.0 has begun at minute 0, as the migration leaves it."""
+        store, tenant = self.queries.store, self.queries.tenant
         labels = {"alertname": name, **RULES[name].labels, **labels}
         times = {"active_at": at(0), "fired_at": at(0) if state == "firing" else None}
-        self.state.apply([Alert(labels=labels, state=state, **times, group="builtin;shop", rule="a-b", incident="i")])
+        alert = Alert(labels=labels, state=state, **times, group=GROUP, rule="a-b", incident="i")
+        await store_record(store, tenant, alert, without=["coverage"])
+        await run_steps(store, cover_series)
+        self.state.apply((await read_versions(store, tenant, Alert))[-1:])
 
     async def active(self, *minutes):
         """Evaluate with a new leader at each minute, and return the labels of the active alerts."""
@@ -113,23 +120,24 @@ async def test_alert_keeps_its_team_until_it_resolves_and_reads_it_only_once(sho
 
 @pytest.mark.parametrize("others", [(), ("staging",), ("",)])
 @pytest.mark.parametrize("catches_up", [False, True])
-async def test_inherited_alert_continues_and_another_environment_gets_its_own(shop, others, catches_up):
+async def test_inherited_alert_continues_and_a_new_environment_gets_its_own(shop, others, catches_up):
     shop.use_builtin("ServiceFailing")
-    shop.inherit("ServiceFailing", service="pay")
     shop.send([0, 0], "production", team="money")
     for environment in others:
-        shop.send([0], environment, fails=False)
+        shop.send(range(9), environment)
+    await shop.inherit("ServiceFailing", service="pay")
     assert await shop.active(1) == [{"service": "pay"}]
     shop.send(range(1, 9), "production", team="money")
-    shop.send([4, 5], "staging")
+    shop.send([4, 5], "test")
 
-    expected = [{"service": "pay"}, {"service": "pay", "environment": "staging", "team": "money"}]
+    expected = [{"service": "pay"}, {"service": "pay", "environment": "test", "team": "money"}]
     assert await shop.active(*([6] if catches_up else range(2, 7))) == expected
     assert (shop.episodes("ServiceFailing"), shop.alerts("ServiceFailing")[0].incident) == (
         [(0, 0, None), (5, 5, None)],
         "i",
     )
-    shop.send([9, 10, 11], "production", fails=False)
+    for environment in ("production", *others):
+        shop.send([9, 10, 11], environment, fails=False)
     shop.send([12], "production")
     await shop.active(12)
     assert await shop.active(13) == [{"service": "pay", "environment": "production", "team": "money"}]
@@ -137,8 +145,8 @@ async def test_inherited_alert_continues_and_another_environment_gets_its_own(sh
 
 async def test_inherited_alert_without_an_environment_takes_none_that_fails_later(shop):
     shop.use_builtin("ServiceFailing")
-    shop.inherit("ServiceFailing", service="pay")
     shop.send(range(4))
+    await shop.inherit("ServiceFailing", service="pay")
     shop.send([3], "staging")
     assert await shop.active(1, 4) == [{"service": "pay"}, {"service": "pay", "environment": "staging"}]
 
@@ -148,8 +156,8 @@ async def test_pending_alert_keeps_its_start_and_suppresses_that_of_its_service(
         return lambda start: span("GET /", kind=SERVER, start=start, duration=duration * MILLISECOND)
 
     shop.use_builtin("OperationSlow", "ServiceSuddenlySlow")
-    shop.inherit("OperationSlow", "pending", service="pay", span_name="GET /")
     shop.send(range(-10, 0), "production", create=create(10))
+    await shop.inherit("OperationSlow", "pending", service="pay", span_name="GET /")
     shop.send(range(4), "production", create=create(100))
 
     assert await shop.active(1, 2, 3, 4) == [{"service": "pay", "span_name": "GET /"}]
@@ -159,8 +167,8 @@ async def test_pending_alert_keeps_its_start_and_suppresses_that_of_its_service(
 
 async def test_inherited_alert_that_depends_on_itself_continues(shop):
     shop.use_builtin("TrafficCollapsed")
-    shop.inherit("TrafficCollapsed", service="pay")
     shop.send(range(-70, -8), "production")
+    await shop.inherit("TrafficCollapsed", service="pay")
     assert await shop.active(1, 2) == [{"service": "pay"}]
     assert not shop.versions[-1].missing_since
 
@@ -170,8 +178,8 @@ async def test_inherited_alert_of_a_sidecar_stands_for_its_workload(shop):
         return proxy_span("cart", SERVER, start, fails=True)
 
     shop.use_builtin("ServiceFailing")
-    shop.inherit("ServiceFailing", service="cart.shop")
     shop.send([0], "production", service="cart.shop", create=create)
+    await shop.inherit("ServiceFailing", service="cart.shop")
     await shop.active(1)
     shop.send(range(1, 9), "production", service="cart.shop", create=create)
     assert await shop.active(3, 9) == [{"service": "cart.shop"}]
@@ -182,8 +190,8 @@ async def test_inherited_alert_of_calls_continues(shop):
         return span(kind=CLIENT, start=start, error=True, attributes={"db.system": "redis"})
 
     shop.use_builtin("DependencyFailing")
-    shop.inherit("DependencyFailing", client="pay", server="redis")
     shop.send([0], "production", create=create)
     shop.send([0], "staging")
+    await shop.inherit("DependencyFailing", client="pay", server="redis")
     shop.send(range(1, 8), "production", create=create)
     assert await shop.active(1, 2, 8) == [{"client": "pay", "server": "redis"}]

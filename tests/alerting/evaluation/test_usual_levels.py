@@ -12,6 +12,7 @@ from spanhouse_alerting.rules.overrides import RuleOverride, apply_overrides
 
 from tests.alerting.evaluation.scenario import MINUTE, Scenario, at, episode, group, minute_of
 from tests.query.service import Service
+from tests.support.recounts import record_recount
 from tests.support.spans import MILLISECOND, SERVER, request, span
 
 pytestmark = [pytest.mark.anyio, pytest.mark.slow]
@@ -61,6 +62,24 @@ class Shop(Scenario):
 @pytest.fixture
 def shop(store, tenant, tmp_path):
     return Shop(store, tenant, tmp_path)
+
+
+async def test_rules_learn_anew_after_an_upgrade_except_for_a_series_with_an_alert(shop):
+    shop.use("OperationFailing", "TrafficCollapsed")
+    record_recount(shop.queries.store, shop.queries.tenant, at(0))
+    past = range(-60, 0)
+    earlier = [shop.traffic(past[:-10]), shop.traffic(past[-10:], fails=0.3), shop.traffic(past, name="GET /proxied")]
+    shop.send(*earlier, shop.traffic(past, 60, service="worker"), arrival=0)
+    await shop.evaluate(*range(-10, 1))
+    shop.restart()
+    for minute in range(30):
+        # The upgrade has made failures visible, and has stopped counting most requests of the worker.
+        recounted = shop.traffic([minute], name="GET /proxied", fails=0.3), shop.traffic([minute], 6, service="worker")
+        shop.send(shop.traffic([minute], fails=0.3 * (minute < 15)), *recounted, arrival=minute + 1)
+        await shop.evaluate(minute + 1)
+
+    ((fired, resolved),) = shop.fired().pop(("OperationFailing", "GET /"))
+    assert (fired < 0, 15 < resolved < 25, len(shop.fired())) == (True, True, 1)
 
 
 async def test_change_of_one_route_alerts_within_ten_minutes_and_names_it(shop):

@@ -79,7 +79,7 @@ def test_invalid_requests_are_rejected_with_the_reason(api, incident):
 
 
 def test_of_many_provisional_incidents_only_the_worst_is_listed_at_first(api):
-    fields = {"title": "", "started_at": api.now, "provisional_since": api.now}
+    fields = {"title": "", "started_at": api.now, "noticed_at": api.now, "provisional_since": api.now}
     api.store(*(Incident(id=severity, severity=severity, **fields) for severity in ("info", "critical", "error")))
 
     first = api.get("/api/v1/incidents")["incidents"]
@@ -100,7 +100,9 @@ def test_cause_is_served_with_its_time_and_evidence(api):
         determined_at=MINUTE,
     )
     fields = {"services": ("web",), "failure": "timed out", "failures": 1, "attempted_at": api.now}
-    api.store(Incident(id="a", title="", severity="error", started_at=api.now, cause=cause, **fields))
+    api.store(
+        Incident(id="a", title="", severity="error", started_at=api.now, noticed_at=api.now, cause=cause, **fields)
+    )
 
     (incident,) = api.get("/api/v1/incidents")["incidents"]
 

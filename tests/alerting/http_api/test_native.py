@@ -17,7 +17,8 @@ SETTINGS = "slos: [{name: checkout, service: checkout, objective: 99.9}]"
 
 
 def incident(api, incident_id, severity="error", **fields):
-    return Incident(id=incident_id, title=f"{incident_id} fails", severity=severity, started_at=api.now, **fields)
+    times = {"started_at": api.now, "noticed_at": api.now}
+    return Incident(id=incident_id, title=f"{incident_id} fails", severity=severity, **times, **fields)
 
 
 def notification(api, name, *deliveries, receiver="team", **fields):

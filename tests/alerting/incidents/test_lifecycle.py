@@ -356,7 +356,9 @@ def test_late_alert_of_an_objective_joins_the_outage(system, alert_type, end, de
 
 def test_incident_of_an_earlier_version_is_read():
     cause = '{"node":"api","verdict":"likely","basis":"latency","added_ms":300.0,"failure":"timed out"}'
-    body = f'{{"id":"a","title":"","severity":"error","started_at":1,"services":["api"],"cause":{cause}}}'
+    body = (
+        f'{{"id":"a","title":"","severity":"error","started_at":1,"noticed_at":1,"services":["api"],"cause":{cause}}}'
+    )
 
     incident = RecordDecoder([Incident]).decode("incident", body)
 

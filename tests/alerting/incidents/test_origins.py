@@ -297,9 +297,10 @@ def test_split_alert_of_a_caller_stays_apart_and_takes_no_origin(rounds):
     assert later == [{"catalog": ["catalog", "frontend"], "payment": ["payment"], "": ["proxy"]}] * 2
 
 
-def test_incident_of_an_earlier_release_stays_together():
+def test_arranged_incident_without_origins_stays_together():
     rounds, alerts = Rounds(), [replace(failing(name), incident="old") for name in ("frontend", "catalog", "payment")]
-    old = Incident(id="old", title="", severity="error", started_at=NOW, alerts=tuple(alert.key for alert in alerts))
+    fields = {"started_at": NOW, "noticed_at": NOW, "alerts": tuple(alert.key for alert in alerts)}
+    old = Incident(id="old", title="", severity="error", is_arranged=True, **fields)
 
     assert rounds.run(5, old, *alerts, catalog=50, payment=50) == {
         "catalog payment": ["catalog", "frontend", "payment"]

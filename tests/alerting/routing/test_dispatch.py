@@ -164,7 +164,11 @@ def test_title_and_cause_are_those_of_the_incident():
     cause = Cause(node="ledger", verdict="likely")
     keys = (first.key, second.key)
     timeline.state.apply(
-        [Incident(id="i1", title="ledger fails", severity="error", started_at=0, alerts=keys, cause=cause)]
+        [
+            Incident(
+                id="i1", title="ledger fails", severity="error", started_at=0, noticed_at=0, alerts=keys, cause=cause
+            )
+        ]
     )
     timeline.run("1m")
     assert {(item.title, item.cause) for item in timeline.sent} == {("ledger fails", cause.summary)}

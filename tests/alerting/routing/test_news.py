@@ -34,7 +34,8 @@ class Outages(Timeline):
         return self.fire(name, incident, group="builtin;services", **labels)
 
     def describe(self, incident_id, **fields):
-        new = Incident(id=incident_id, title=f"title of {incident_id}", severity="warning", started_at=self.now)
+        times = {"started_at": self.now, "noticed_at": self.now}
+        new = Incident(id=incident_id, title=f"title of {incident_id}", severity="warning", **times)
         self.state.apply([replace(self.state[Incident].get(incident_id, new), **fields)])
 
     def move(self, alert, incident_id):
@@ -238,18 +239,6 @@ def test_merge_sends_nothing():
     assert timeline.run("2h") == []
     timeline.move(merged, "i3")
     assert sorted(timeline.run("1m")) == ["30s team changed +B"]
-
-
-def test_group_of_an_earlier_version_is_not_repeated():
-    timeline = Outages()
-    timeline.builtin("A", severity="error")
-    timeline.describe("i1", cause=likely("cart"))
-    timeline.run("10m")
-    (group,) = timeline.state[NotificationGroup].values()
-    timeline.state.apply([replace(group, severity=None, cause_node="", is_cause_firm=False)])
-    assert timeline.run("1h") == []
-    timeline.describe("i1", cause=likely("redis"))
-    assert timeline.run("1h") == ["0s team changed +A"]
 
 
 @pytest.mark.slow

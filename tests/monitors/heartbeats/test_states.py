@@ -5,7 +5,9 @@ import json
 import pytest
 from spanhouse_monitors.heartbeats.reports import STARTED, Report, encode_report, hash_run_id
 from spanhouse_query.interface.tenant_data import Documents
+from spanhouse_storage.migrations.one_layout.documents import convert_documents
 
+from tests.migrations.old_records import run_steps
 from tests.monitors.agreement.checked_site import Site, at
 from tests.monitors.leader.process import Process
 
@@ -183,6 +185,7 @@ async def test_deadline_that_version_0_3_has_saved_applies(site):
     content = json.dumps({"until": at(DAY), "jobs": {"backup": [at(0), [[at(5), STARTED], [at(10), 0]]]}})
     with site.agreement.queries(site.tenant).context(at(DAY)) as context:
         await Documents(context.reader.store.queries, "heartbeat summary").replace(site.tenant, "jobs", 0, content)
+        await run_steps(context.reader.store, convert_documents)
     assert await alerts(site, 40 * DAY) == []
     await site.restart()
     assert await describe(site, 41 * DAY) == ("down", 40 * DAY + 3610, "missed")

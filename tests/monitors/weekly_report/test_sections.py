@@ -11,6 +11,7 @@ from spanhouse_storage import StoreUnavailable
 from tests.monitors.weekly_report.reporting import MONDAY, create_reports, store_eventful_week
 from tests.query.service import fresh_tenant
 from tests.support.history import DAYS, GeneratedHistory
+from tests.support.recounts import record_recount
 
 pytestmark = [pytest.mark.anyio, pytest.mark.slow]
 
@@ -91,6 +92,19 @@ async def test_failing_section_is_unknown_and_a_limit_keeps_the_total(shared_sto
     report = await read(shared_store, tenant, entries=1)
     assert [title for title, section in report.items() if not section.known] == ["Regressions"]
     assert (len(report["Uptime"].entries), report["Uptime"].total) == (1, 3)
+
+
+@pytest.mark.parametrize(("day", "is_compared"), [(10, False), (-20, True)])
+async def test_errors_that_an_upgrade_makes_visible_are_no_regression(shared_store, day, is_compared):
+    history = GeneratedHistory(MONDAY)
+    history.add_requests("proxy", error_ratio=0.3 * (DAYS >= 10))
+    history.store(shared_store, tenant := fresh_tenant())
+    record_recount(shared_store, tenant, int(history.hours[0]) + day * DAY_MS)
+
+    report = await read(shared_store, tenant)
+
+    assert [bool(report[name].entries) for name in ("Regressions", "Insights")] == [is_compared] * 2, report
+    assert ("an upgrade has changed" in report["Regressions"].summary) != is_compared
 
 
 async def test_new_and_vanished_services_are_named(shared_store):

@@ -206,7 +206,7 @@ def test_incidents_lose_the_text_that_quotes_deleted_data(tenant):
     def incident(name, text, *traces):
         evidence = Evidence(type="logs", text=text, z=9, new=["a]", text], logs_q=f'body = "{text}"')
         cause = Cause(node="cart", verdict="likely", text=text, traces=traces, evidence=(evidence,))
-        return Incident(id=name, title="cart fails", severity="error", started_at=1, cause=cause)
+        return Incident(id=name, title="cart fails", severity="error", started_at=1, noticed_at=1, cause=cause)
 
     traffic, journal = tenant.fill(), Journal(tenant.store, [Incident, Notification], is_only_process=True)
     notification = Notification(

@@ -1,11 +1,11 @@
 """Gives a class and an entry type to the spans and rollups that have none, so that they count as they did.
 
 Until release 0.4.0, and in the views, each SERVER, CONSUMER and root span was a request. Such a row gets its class from
-what the rollups by day say about its service:
+what is known about its service:
 
     service                               row               class     further columns
     has only root CLIENT spans            CLIENT, root      library
-    later rows show that it is a sidecar  SERVER            sidecar   workload
+    is only a sidecar                     SERVER            sidecar   workload
     any other                             a request         request
     any                                   not a request     none
 
@@ -21,7 +21,6 @@ from dataclasses import dataclass
 from spanhouse_storage.migrations.preconditions import require_exchange, require_space, require_visible_rows
 from spanhouse_storage.migrations.progress import Progress
 from spanhouse_storage.migrations.upgrade import Upgrade
-from spanhouse_storage.schema.definitions import table_statements
 from spanhouse_storage.span_columns import ENVIRONMENT_SQL
 from spanhouse_storage.sql import literal
 
@@ -35,6 +34,15 @@ SELECT {_SERVICE}::String AS name,
     NOT max(class IN ('request', 'stream') OR class = 'unknown' AND entry AND kind NOT IN ('client', 'producer'))
         AS only_calls
 FROM red_1d GROUP BY name HAVING max(class = 'unknown') AND (sidecar_of != '' OR only_calls)
+"""
+# As in sidecars.rs, for the last day of spans without a class. Other rows may not exist yet.
+_SIDECARS = f"""
+WITH attributes['istio.canonical_service'] AS canonical, attributes['node_id'] AS proxy_id,
+    (SELECT max(last_seen) FROM red_1d WHERE class = 'unknown') AS last
+SELECT {_SERVICE}::String AS name, max(canonical)::String AS sidecar_of FROM spans_v2
+WHERE ts BETWEEN last - INTERVAL 1 DAY AND last + INTERVAL 1 SECOND GROUP BY name
+HAVING min(attributes['component'] = 'proxy' AND canonical NOT IN ('', 'unknown')
+    AND if(proxy_id = '', NOT match(canonical, '(in|e)gressgateway$'), startsWith(proxy_id, 'sidecar~')))
 """
 _ENVIRONMENTS = f"""
 WITH {ENVIRONMENT_SQL} AS environment, first_seen < {{day}} + INTERVAL 1 DAY AND last_seen >= {{day}} AS is_active,
@@ -51,9 +59,6 @@ _COUNTS = """
 SELECT {shard} AS shard, toString(toDate({time})) AS date, count() AS count, sum(spans) AS total,
     {is_source} AS is_source
 FROM {table} GROUP BY shard, date
-"""
-_RECORD_RECOUNTS = f"""
-INSERT INTO recounts SELECT tenant, toStartOfMinute(max(last_seen)) + 60 FROM red_1d WHERE {_IS_OLD} GROUP BY tenant
 """
 
 
@@ -95,8 +100,6 @@ async def check(upgrade: Upgrade) -> None:
 
 
 async def classify(upgrade: Upgrade) -> None:
-    await upgrade.change(table_statements({})["recounts"])
-    await upgrade.pool.execute(_RECORD_RECOUNTS)
     services = await _read_services(upgrade)
     for table in _SPAN_TABLES:
         if await _has_old_rows(upgrade, table):
@@ -112,7 +115,8 @@ async def classify(upgrade: Upgrade) -> None:
 async def _read_services(upgrade: Upgrade) -> _Services:
     """Put the facts into the SQL as constants, because replicated tables accept no subquery in a mutation."""
     rows = await upgrade.rows(_SERVICES)
-    workloads = {"": ""} | {row["name"]: row["sidecar_of"] for row in rows if row["sidecar_of"]}
+    sidecars = (*rows, *await upgrade.rows(_SIDECARS))
+    workloads = {"": ""} | {row["name"]: row["sidecar_of"] for row in sidecars if row["sidecar_of"]}
     scripts = ["", *(row["name"] for row in rows if row["only_calls"])]
     names, values = (", ".join(map(literal, texts)) for texts in (workloads, workloads.values()))
     return _Services(

@@ -13,7 +13,7 @@ from spanhouse_query.metrics.from_spans.connector import ENVIRONMENT_LABELS, lis
 from spanhouse_query.metrics.from_spans.definitions import SpanMetric
 from spanhouse_query.metrics.series.annotations import add_warning
 from spanhouse_query.metrics.series.selector import Alternatives, Matcher
-from spanhouse_query.services.requests import UNKNOWN_ENVIRONMENT, RequestView
+from spanhouse_query.services.requests import RequestView
 from spanhouse_query.store_access.check_spans import IS_NO_CHECK
 from spanhouse_query.store_access.ownership import list_environments, read_ownership
 from spanhouse_query.store_access.reader import Reader
@@ -77,15 +77,13 @@ async def select_span_rows(
     service = find_only_service(alternatives)
     if metric.is_of_requests:
         counts_repeated = all(map(selects_repeated, alternatives))
-        view = RequestView(roles, service=service, separates_history=True, counts_repeated=counts_repeated)
+        view = RequestView(roles, service=service, counts_repeated=counts_repeated)
         has_regex = any(_names_regex_route(matcher) for matchers in alternatives for matcher in matchers)
         labels = _REQUEST_LABELS | {"request": _NAME_WITH_REGEX} if has_regex else _REQUEST_LABELS
         return SpanRows(view, labels, f"r.entry AND {IS_NO_CHECK}")
     # The spans of a sidecar keep its name, unless the selector names the workload for which it stands.
     shows_sidecars = not roles.stand_ins(service or "")
-    view = RequestView(
-        roles, service=service, shows_sidecars=shows_sidecars, times_streams=True, separates_history=True
-    )
+    view = RequestView(roles, service=service, shows_sidecars=shows_sidecars, times_streams=True)
     return SpanRows(view, _SPAN_LABELS)
 
 
@@ -139,7 +137,7 @@ async def _warn_of_unknown_environments(
 ) -> None:
     matchers = (matcher for matchers in alternatives for matcher in matchers)
     names = {item.value for item in matchers if (item.name, item.operator) == ("environment", "=")}
-    if not (names := names - {"", UNKNOWN_ENVIRONMENT, OTHER_NAMES}):
+    if not (names := names - {"", OTHER_NAMES}):
         return
     since = max(0, time_range.start // DAY_NS - 1) * DAY_NS
     known = list_environments((await read_ownership(context.reader, since, may_be_old=context.is_repeated)).values())

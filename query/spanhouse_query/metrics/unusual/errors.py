@@ -27,7 +27,7 @@ class Errors(Measure):
         return replace(rows, columns={name: rows.columns[name] for name in ("stored", "requests", "errors")})
 
     def test(self, totals: Floats, past: Past, size: float) -> Floats:
-        # An alert of an earlier version may have no history, but shows that its errors are not usual.
+        # An alert may have no history, but shows that its errors are not usual.
         usual = np.where(past.is_unusual & (past.usual[0] == 0), _LOW_SHARE, _estimate_highest_share(past.usual))
         sizes = np.array([[size], [max(size, _LARGE_SHARE)]])
         limit = np.minimum(np.maximum(sizes, np.minimum(2 * usual, 0.9 + 0.1 * usual)), 0.999)

@@ -21,7 +21,7 @@ from spanhouse_query.service_map.edges import assign_nodes, read_edges
 from spanhouse_query.service_map.node_names import show_peers
 from spanhouse_query.service_map.rare_peers import join_rare_peers
 from spanhouse_query.service_map.rollup import EdgeQuery
-from spanhouse_query.services.requests import UNKNOWN_ENVIRONMENT, RequestView
+from spanhouse_query.services.requests import RequestView
 from spanhouse_query.services.rollups import select_red_source
 from spanhouse_query.store_access.check_spans import IS_NO_CHECK
 from spanhouse_query.store_access.inexact_calls import InexactCalls
@@ -60,11 +60,10 @@ _LABELS = {"service": "r.service", "environment": "r.environment", "request": "r
 
 @dataclass(frozen=True, slots=True)
 class Source:
-    """What is read with one statement. former_environment: that of rows from before environments were stored."""
+    """What is read with one statement."""
 
     labels: tuple[str, ...]
     columns: tuple[str, ...] = ()
-    former_environment: str = UNKNOWN_ENVIRONMENT
 
 
 _COUNTS, _TIMED = ("stored", "requests", "errors"), ("timed_stored", "timed")
@@ -74,8 +73,8 @@ SERVICES = Source(
 )
 OUTCOMES = Source(("service", "environment"), (*_COUNTS, "last_second"))
 ACTIVITY = Source(("service", "environment"), ("requests", "first_second", "last_second"))
-CALLS = Source(("client", "environment", "server"), _COUNTS, "")
-MESSAGES = Source(CALLS.labels, (*_COUNTS, *_TIMED, "logs", "squares", "is_sent"), "")
+CALLS = Source(("client", "environment", "server"), _COUNTS)
+MESSAGES = Source(CALLS.labels, (*_COUNTS, *_TIMED, "logs", "squares", "is_sent"))
 
 
 @dataclass(frozen=True, slots=True)
@@ -140,7 +139,7 @@ async def read_rows(
     if source in (CALLS, MESSAGES):
         return await _read_calls(context, source, periods)
     roles_range = _to_range(periods if judged_at is None else range(judged_at, judged_at + 1))
-    view = await RequestView.read(context, roles_range, separates_history=True)
+    view = await RequestView.read(context, roles_range)
     return await _read_requests(context, view, source, periods, nodes)
 
 

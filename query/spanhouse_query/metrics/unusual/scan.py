@@ -12,17 +12,14 @@ from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.metrics.series import Labels
 from spanhouse_query.metrics.unusual.delays import MAX_DELAY
 from spanhouse_query.metrics.unusual.history import HISTORY, Totals
-from spanhouse_query.metrics.unusual.history_starts import HistoryStarts
 from spanhouse_query.metrics.unusual.imports import read_source_version
 from spanhouse_query.metrics.unusual.measure import Measure
 from spanhouse_query.metrics.unusual.rows import RowReader, Rows
-from spanhouse_query.metrics.unusual.series_index import Level
+from spanhouse_query.metrics.unusual.series_index import Level, Recount
 from spanhouse_query.metrics.unusual.watch import Watch
-from spanhouse_query.services.recounts import Recounts, read_recounts
 from spanhouse_query.store_access.compute_budget import check_deadline
-from spanhouse_query.store_access.roles import read_roles
+from spanhouse_query.store_access.recount import read_recount_time
 from spanhouse_query.store_access.tiers import MINUTE_TIER, retention_start
-from spanhouse_query.store_access.time_range import TimeRange
 
 _RUN_UP = 30 * MINUTE_S
 """How long before its first result a new watch begins at least."""
@@ -50,7 +47,7 @@ class Checkpoint:
 
     version: a time, and a number that changes with the data before it. started_at, rows: of the first evaluation.
     imports: how many have started the watch anew. earlier: the finished parts of a start that has run out of time.
-    recounted: see `Roles`. recounts: those with which the watch has started. memory: see `Inquiry`.
+    recounted_at: the time with which the watch has started, see `Recount`. memory: see `Inquiry`.
     """
 
     watch: Watch | None = None
@@ -60,8 +57,7 @@ class Checkpoint:
     rows: int = 0
     imports: int = 0
     earlier: dict[int, Watch] = field(default_factory=dict)
-    recounted: frozenset[str] = frozenset()
-    recounts: Recounts = field(default_factory=Recounts)
+    recounted_at: int = 0
     memory: dict[str, Any] = field(default_factory=dict)
 
 
@@ -77,7 +73,7 @@ class Scan:
     levels: Sequence[Level]
     nodes: frozenset[str] = frozenset()
     _row_count: int = 0
-    _recounts: Recounts = field(default_factory=Recounts)
+    _recounted_at: int = 0
 
     @property
     def _now(self) -> int:
@@ -89,14 +85,9 @@ class Scan:
         The checkpoint advances also if the time runs out, so that the next evaluation has less to do.
         """
         reader = self.context.reader
-        roles = await read_roles(reader, TimeRange(reader.now, reader.now), may_be_old=self.context.is_repeated)
-        # The first spans after an upgrade can show that the rows of a service's past are counted differently.
-        if not roles.recounted <= checkpoint.recounted:
-            checkpoint.watch, checkpoint.recounted = None, checkpoint.recounted | roles.recounted
-        with_history = TimeRange(max(0, first - HISTORY) * SECOND_NS, last * SECOND_NS)
-        self._recounts = await read_recounts(reader, with_history, may_be_old=self.context.is_repeated)
-        if self._recounts != checkpoint.recounts:
-            checkpoint.watch, checkpoint.recounts, checkpoint.earlier = None, self._recounts, {}
+        self._recounted_at = await read_recount_time(reader, last * SECOND_NS) // SECOND_NS
+        if self._recounted_at != checkpoint.recounted_at:
+            checkpoint.watch, checkpoint.recounted_at, checkpoint.earlier = None, self._recounted_at, {}
         previous = None
         if checkpoint.watch is None or not await self._can_continue(checkpoint, checkpoint.watch, first):
             # An import can disprove that requests were missing, but not that some have failed.
@@ -157,8 +148,11 @@ class Scan:
         return watch
 
     def _create_watch(self, first: int) -> Watch:
-        starts = HistoryStarts(self._recounts, [(alert.labels, alert.since) for alert in self.alerts])
-        return Watch(self.measure, self.size, self.levels, starts, (first - _RUN_UP) // HOUR_S * HOUR_S)
+        start, recount = (first - _RUN_UP) // HOUR_S * HOUR_S, Recount()
+        if self._recounted_at > start - HISTORY:
+            earlier_alerts = [alert.labels for alert in self.alerts if alert.since < self._recounted_at]
+            recount = Recount(self._recounted_at, earlier_alerts)
+        return Watch(self.measure, self.size, self.levels, recount, start)
 
     async def _advance(self, watch: Watch, end: int, after_minute: Callable[[Watch], None]) -> None:
         hours = [hour for hour in range(round_up(watch.until, HOUR_S), end, HOUR_S) if hour not in watch.summaries]

@@ -10,10 +10,8 @@ from spanhouse_runtime.units import MINUTE_S
 from spanhouse_query.metrics.series import Labels
 from spanhouse_query.metrics.series.arrays import Floats, Integers
 from spanhouse_query.metrics.unusual.history import Totals, add_up
-from spanhouse_query.metrics.unusual.history_starts import HistoryStarts
 from spanhouse_query.metrics.unusual.measure import Measure
 from spanhouse_query.metrics.unusual.rows import Key, Rows
-from spanhouse_query.services.recounts import Recounts
 
 _SERIES_LABELS = ("service", "request", "span_name", "client", "server", "code")
 
@@ -31,14 +29,27 @@ class Level(NamedTuple):
         return all(labels.get(name) == self.labels.get(name) for name in names)
 
 
+class Recount(NamedTuple):
+    """The start of the history after an upgrade, or 0. alerts: the labels of those that began before it."""
+
+    at: int = 0
+    alerts: Sequence[Labels] = ()
+
+    def find_start(self, series: Labels) -> int:
+        """Return 0 for a series with an alert, which keeps its history so as not to learn the fault."""
+        # The alert of a service lacks the labels of its requests.
+        has_alert = any(all(alert.get(name, value) == value for name, value in series.items()) for alert in self.alerts)
+        return 0 if has_alert else self.at
+
+
 class SeriesIndex:
     """Numbers the series of a measure, their services and their subjects. Copies of a watch share it.
 
     since: the start of the history of each series. predecessor: the series that it was without an environment.
     """
 
-    def __init__(self, measure: Measure, levels: Iterable[Level] = (), starts: HistoryStarts | None = None) -> None:
-        self._starts = starts or HistoryStarts(Recounts(), ())
+    def __init__(self, measure: Measure, levels: Iterable[Level] = (), recount: Recount | None = None) -> None:
+        self._recount = recount or Recount()
         self._measure = measure
         self._levels = [level for level in levels if level.family == measure.family]
         self.series: dict[Key, int] = {}
@@ -71,9 +82,8 @@ class SeriesIndex:
         known = len(self.series)
         numbers = np.array([self.series.setdefault(key, len(self.series)) for key in keys], np.int64)
         if new_keys := list(self.series)[known:]:
-            former = self._measure.source.former_environment
             services = [self.services.setdefault(key[:2], len(self.services)) for key in new_keys]
-            predecessors = [self.series.get((key[0], former, *key[2:]), self.series[key]) for key in new_keys]
+            predecessors = [self.series.get((key[0], "", *key[2:]), self.series[key]) for key in new_keys]
             self.service = np.append(self.service, services)
             self.predecessor = np.append(self.predecessor, predecessors)
             self.since = np.append(self.since, [self._find_start(self.label(key)) for key in new_keys])
@@ -89,33 +99,18 @@ class SeriesIndex:
         return any(since <= level.at and concerns(level) for level in self._levels)
 
     def _find_start(self, labels: Labels) -> int:
-        return max([self._starts.find(labels), *(level.since for level in self._levels if level.applies_to(labels))])
+        accepted = (level.since for level in self._levels if level.applies_to(labels))
+        return max([self._recount.find_start(labels), *accepted])
 
     def find_subjects(self, alerts: Iterable[Labels]) -> Integers:
-        return np.array([subject for subject in map(self._find_subject, alerts) if subject is not None], np.int64)
-
-    def _find_subject(self, labels: Labels) -> int | None:
-        """Return the subject of an alert. One of an earlier version may lack labels."""
         names = self._measure.labels[: 2 if self._measure.by_service else None]
-        key = tuple(labels.get(name, "") for name in names)
-        if key in self.subjects:
-            return self.subjects[key]
-        own = self.label(key).items()
-        candidates = [
-            number for other, number in self.subjects.items() if other[0] == key[0] and own <= self.label(other).items()
-        ]
-        return candidates[0] if len(candidates) == 1 else None
+        keys = (tuple(labels.get(name, "") for name in names) for labels in alerts)
+        return np.array([self.subjects[key] for key in keys if key in self.subjects], np.int64)
 
     def total(self, rows: Rows, minutes: int) -> Totals:
         """Return one row for each series and period, in the order of time."""
         rows = self._measure.select(rows, minutes)
-        known = len(self.series)
         series = self.number(rows.keys)[rows.series]
-        if known < len(self.series):
-            first_rows = np.full(len(self.series), np.iinfo(np.int64).max)
-            np.minimum.at(first_rows, series, rows.start)
-            starts = self._starts.of_new_series(first_rows[known:], minutes * MINUTE_S)
-            self.since[known:] = np.maximum(self.since[known:], starts)
         is_in_history = rows.start >= self.since[series]
         series, start = series[is_in_history], rows.start[is_in_history]
         group, first = group_rows(start // MINUTE_S, series)

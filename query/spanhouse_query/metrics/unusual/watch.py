@@ -13,10 +13,9 @@ from spanhouse_query.metrics.series import Labels
 from spanhouse_query.metrics.series.arrays import Bools, Floats
 from spanhouse_query.metrics.unusual.episodes import Arrays, Episodes
 from spanhouse_query.metrics.unusual.history import Summary, Totals, summarize
-from spanhouse_query.metrics.unusual.history_starts import HistoryStarts
 from spanhouse_query.metrics.unusual.measure import Measure, Past
 from spanhouse_query.metrics.unusual.rows import Key, Rows
-from spanhouse_query.metrics.unusual.series_index import Level, SeriesIndex
+from spanhouse_query.metrics.unusual.series_index import Level, Recount, SeriesIndex
 
 _EVIDENCE = 13
 """An episode needs this much evidence, plus the logarithm of the number of subjects that are tested."""
@@ -63,12 +62,10 @@ class Watch:
     until: the end of the last minute that was added. summaries: by hour; copies share them.
     """
 
-    def __init__(
-        self, measure: Measure, size: float, levels: Sequence[Level], starts: HistoryStarts, start: int
-    ) -> None:
+    def __init__(self, measure: Measure, size: float, levels: Sequence[Level], recount: Recount, start: int) -> None:
         self.measure, self.size, self.levels = measure, size, levels
         self.start = self.until = start
-        self.index = SeriesIndex(measure, levels, starts)
+        self.index = SeriesIndex(measure, levels, recount)
         self.summaries: dict[int, Summary] = {}
         width = len(measure.select(Rows.empty(measure.source), 1).columns)
         self._learned = _Learned(*np.zeros((3, width, 0)), *np.zeros((4, 0)))

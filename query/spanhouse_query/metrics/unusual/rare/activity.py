@@ -132,7 +132,7 @@ async def select_rollups(context: RequestContext, start: int, end: int, minutes_
         return (period + tier.unit) // SECOND_NS <= minutes_from - (tier is DAY_TIER) * _DAYS_BY_HOUR * DAY_S
 
     time_range = TimeRange(max(start, 0) * SECOND_NS, max(end, 0) * SECOND_NS)
-    view = await RequestView.read(context, time_range, separates_history=True)
+    view = await RequestView.read(context, time_range)
     return view.of_rollups(
         select_red_source(time_range, context.settings.retention, context.reader.now, usable=is_usable)
     )
