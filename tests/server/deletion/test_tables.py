@@ -164,7 +164,7 @@ def test_preview_lists_a_service_that_has_only_metrics(tenant):
 
     assert preview(service="meter") == (["meter"], 1)
     assert preview(tenant=tenant.name) == (["meter", "scale"], 2)
-    assert preview(where="meter") == ([], 0)
+    assert preview(where="scale") == (["scale"], 1)
 
 
 def test_metrics_of_another_namespace_stay_with_their_service(tenant):
