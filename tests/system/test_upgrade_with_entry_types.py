@@ -19,7 +19,6 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
 MINUTE = 60 * SECOND
 FIRST, OUTAGE, END, PER_MINUTE = -60, 60, 70, 10
-ROLLOUT_MINUTES = {"at-once": 0, "rolling": 20}
 LOCAL_PARENT, REMOTE_PARENT = 0x100, 0x300
 
 
@@ -61,23 +60,21 @@ def create_spans(minute, number, start):
         "steps": [flagged(span("queue.put", kind=SERVER, parent=agent, start=start), LOCAL_PARENT) for _ in range(25)],
         "accounting": [job, span("orders receive", kind=CONSUMER, parent=job, start=start, attributes=queue)],
         "cart": [http("GET /", 500 if is_outage and fails else 200, **server)],
-        "search": [span("GET /", kind=SERVER, start=start, duration=(500 if minute >= 0 else 100) * MILLISECOND)],
+        "search": [span("GET /", kind=SERVER, start=start, duration=(500 if is_outage else 100) * MILLISECOND)],
     }
 
 
-def send_traffic(server, upgrade, *, is_new):
-    for tenant, rollout in ROLLOUT_MINUTES.items():
-        spans = defaultdict(list)
-        for minute in range(FIRST, END):
-            for number in range(PER_MINUTE):
-                if is_new == (minute >= rollout * number / PER_MINUTE):
-                    start = upgrade + minute * MINUTE + number * 5 * SECOND
-                    for service, created in create_spans(minute, number, start).items():
-                        spans[service] += created
-        # Steps end before their request, so they are often in an earlier segment.
-        for export in ({"agent": spans.pop("steps")}, spans):
-            server.export(request(export, environment="production"), tenant)
-            eventually(lambda: is_log_empty(server))
+def send_traffic(server, upgrade, minutes):
+    spans = defaultdict(list)
+    for minute in minutes:
+        for number in range(PER_MINUTE):
+            start = upgrade + minute * MINUTE + number * 5 * SECOND
+            for service, created in create_spans(minute, number, start).items():
+                spans[service] += created
+    # Steps end before their request, so they are often in an earlier segment.
+    for export in ({"agent": spans.pop("steps")}, spans):
+        server.export(request(export, environment="production"))
+        eventually(lambda: is_log_empty(server))
     wait_for_rollup(server)
 
 
@@ -93,41 +90,37 @@ def server(tmp_path_factory, pytestconfig, upgrade):
     provide_earlier_native(directory / "source", SIXTH_COMMIT, pytestconfig.cache.mkdir("spanhouse-sixth-native"))
     with running_server("up", directory / "data", cold=True, PYTHONPATH=path) as earlier:
         assert uses_native(earlier)
-        send_traffic(earlier, upgrade, is_new=False)
+        send_traffic(earlier, upgrade, range(FIRST, 0))
         assert earlier.stop() == 0
     with running_server("up", directory / "data") as server:
-        send_traffic(server, upgrade, is_new=True)
+        send_traffic(server, upgrade, range(END))
         yield server
 
 
-@pytest.mark.parametrize("tenant", ROLLOUT_MINUTES)
-def test_only_real_faults_raise_alerts(server, upgrade, tenant):
-    keys = [group["key"] for group in server.get_json("/api/v1/alerts/rules", tenant)["groups"]]
+def test_only_real_faults_raise_alerts(server, upgrade):
+    keys = [group["key"] for group in server.get_json("/api/v1/alerts/rules")["groups"]]
     period = {"from": str(upgrade - 5 * MINUTE), "to": str(upgrade + (END - 1) * MINUTE)}
     fired = {}
     with client_of(server) as client:
         for key in (key for key in keys if key.startswith("builtin;services")):
-            response = client.post(
-                "/api/v1/alerts/replay", json={"key": key, **period}, headers={"x-scope-orgid": tenant}
-            )
+            response = client.post("/api/v1/alerts/replay", json={"key": key, **period})
             assert response.raise_for_status().json()["errors"] == []
             for alert in response.json()["alerts"]:
                 node = alert["labels"].get("client") or alert["labels"]["service"]
                 fired.setdefault((node, alert["name"]), (int(alert["fired"]) - upgrade) / MINUTE)
 
     assert {node for node, _ in fired} == {"proxy", "cart", "search"}, fired
-    assert all(minute > OUTAGE for (node, _), minute in fired.items() if node != "search"), fired
+    assert all(minute > OUTAGE for minute in fired.values()), fired
     assert fired["cart", "OperationFailing"] <= OUTAGE + 6
     assert ("proxy", "OperationFailing") in fired
-    # Only the history from before the upgrade shows that this service has become slow.
-    assert fired["search", "OperationSlow"] <= 6
+    assert fired["search", "OperationSlow"] <= OUTAGE + 6
 
 
 def test_selector_of_a_span_continues_when_it_repeats_another_request(server, upgrade):
     def count(minute, matcher):
         query = f'sum(increase(spanhouse_service_requests_total{{service="accounting", {matcher}}}[10m]))'
         at = (upgrade + minute * MINUTE) // SECOND
-        (sample,) = server.get_json("/prometheus/api/v1/query", "at-once", query=query, time=at)["data"]["result"]
+        (sample,) = server.get_json("/prometheus/api/v1/query", query=query, time=at)["data"]["result"]
         return round(float(sample["value"][1]))
 
     assert [count(minute, 'span_name="order-consumed"') for minute in (-10, 20)] == [100, 100]

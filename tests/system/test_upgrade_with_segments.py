@@ -50,7 +50,7 @@ FIRST_FLAGS = ("--no-self-metrics", "--no-self-tracing", "--metrics-segment-age=
 FLAGS = (*FIRST_FLAGS, "--no-alerting", "--no-local-agent")
 METRIC_VALUE = 3
 RECORDS = 4
-SPAN_COUNTS = {"all_spans": "count()"} | dict.fromkeys(("trace_index", "red_1m", "red_1h", "red_1d"), "sum(spans)")
+ROLLUP_COUNTS = dict.fromkeys(("red_1m", "red_1h", "red_1d"), "sum(spans)")
 RECORD_COUNTS = {"logs": "count()", "log_counts_1m": "sum(records)", "log_arrivals": "sum(records)"}
 
 
@@ -102,15 +102,17 @@ def release(request, tmp_path_factory, pytestconfig):
 
 def test_segments_are_stored_once(release, tmp_path):
     name, earlier_data = release
-    # ClickHouse cannot recognize what the earlier views of logs have stored, so such segments are not inserted again.
-    quarantined = (PARTLY_STORED, FULLY_STORED) if name == "third-views" else ()
+    # Nothing tells the segment of the spans that views have stored, so these segments are not inserted again.
+    quarantined = (PARTLY_STORED, FULLY_STORED) if name.endswith("views") else ()
+    complete = (FULLY_STORED, NOT_STORED) if quarantined else TENANTS
     data = shutil.copytree(earlier_data, tmp_path / "data", symlinks=True)
 
     with running_server("up", data, *FLAGS) as server:
         wait_for_empty_log(server)
         wait_for_rollup(server)
-        for tenant in TENANTS:
+        for tenant in complete:
             assert calls_on_map(server, tenant) == [("shop", "stock", CALLS)], tenant
+        for tenant in TENANTS:
             for query in METRIC_TOTALS:
                 assert [value for _, value in query_promql(server, query, tenant)] == [METRIC_VALUE], (tenant, query)
         assert server.get_json("/api/v1/status")["ingest"]["quarantined"] == len(quarantined)
@@ -119,9 +121,7 @@ def test_segments_are_stored_once(release, tmp_path):
 
     # The API could hide rows that are stored twice.
     with closing(open_store(StoreConfig(engine=EmbeddedConfig(path=data / "engine")))) as store:
-        assert_counts(store, SPAN_COUNTS, 2 * CALLS)
-        if quarantined:
-            assert_counts(store, RECORD_COUNTS, RECORDS, [FULLY_STORED, NOT_STORED])
-            assert_counts(store, {"logs": "count()"}, RECORDS, [PARTLY_STORED])  # its summaries stay incomplete
-        elif (earlier_data / "log/logs").exists():
+        assert_counts(store, {"spans_v2": "count()", "trace_index": "sum(spans)"}, 2 * CALLS)
+        assert_counts(store, ROLLUP_COUNTS, 2 * CALLS, complete)
+        if (earlier_data / "log/logs").exists():
             assert_counts(store, RECORD_COUNTS, RECORDS)

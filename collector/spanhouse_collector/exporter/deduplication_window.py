@@ -59,7 +59,7 @@ class DeduplicationWindow:
         """Return the time since the first insert of a segment began, or its age if an earlier process began it."""
         if segment.token in self._attempt_times:
             return time.monotonic() - self._attempt_times[segment.token]
-        return segment.age if segment.token in self._attempts else 0.0
+        return segment.age if self.has_record(segment) else 0.0
 
     @property
     def overtaking_token(self) -> str | None:

@@ -97,13 +97,14 @@ async def test_failing_section_is_unknown_and_a_limit_keeps_the_total(shared_sto
 @pytest.mark.parametrize(("day", "is_compared"), [(10, False), (-20, True)])
 async def test_errors_that_an_upgrade_makes_visible_are_no_regression(shared_store, day, is_compared):
     history = GeneratedHistory(MONDAY)
-    history.add_requests("proxy", error_ratio=0.3 * (DAYS >= 10))
+    history.add_requests("proxy", per_hour=100, error_ratio=0.1 * (DAYS >= 10))
     history.store(shared_store, tenant := fresh_tenant())
     record_recount(shared_store, tenant, int(history.hours[0]) + day * DAY_MS)
 
     report = await read(shared_store, tenant)
 
-    assert [bool(report[name].entries) for name in ("Regressions", "Insights")] == [is_compared] * 2, report
+    titles = {entry.title for name in ("Regressions", "Insights") for entry in report[name].entries}
+    assert titles == ({"proxy", "The error rate of proxy has risen"} if is_compared else set())
     assert ("an upgrade has changed" in report["Regressions"].summary) != is_compared
 
 
