@@ -13,11 +13,12 @@ from spanhouse_runtime.units import MINUTE_MS
 
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.analysis.insight import Insight
+from spanhouse_alerting.announcement import Announcement
 from spanhouse_alerting.external_alerts import ExternalAlert
 from spanhouse_alerting.incidents.incident import Incident
 from spanhouse_alerting.notification import Attempt, Notification
 from spanhouse_alerting.record import Record
-from spanhouse_alerting.routing.records import Announcement, NotificationGroup
+from spanhouse_alerting.routing.records import NotificationGroup
 from spanhouse_alerting.state import TenantState
 
 # Fields with a time, a tuple of times, or other objects of these types.

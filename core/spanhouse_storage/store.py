@@ -22,7 +22,7 @@ from spanhouse_storage.client_settings import (
 )
 from spanhouse_storage.cluster.layout import Layout
 from spanhouse_storage.cluster.shards import Shard, ShardMap
-from spanhouse_storage.config import EmbeddedConfig, QueryLimits, StoreConfig
+from spanhouse_storage.config import EmbeddedConfig, QueryLimits, ServerConfig, StoreConfig
 from spanhouse_storage.damage.inspection import Inspection
 from spanhouse_storage.damage.register import DamageRegister
 from spanhouse_storage.embedded import EmbeddedEngine
@@ -43,6 +43,33 @@ _RECORDER = "recorder"
 _FIRST_SHARD = Shard()
 
 
+class _Backend:
+    """An engine with all that `swap_engines` exchanges. `Store` describes the fields that it passes on.
+
+    control: the client for statements without limits. loaders: those for inserts, by signal, inserter and shard.
+    """
+
+    def __init__(self, engine: Engine, config: EmbeddedConfig | ServerConfig, inspection: Inspection | None) -> None:
+        path, quorum = (config.path, None) if isinstance(config, EmbeddedConfig) else (None, config.quorum)
+        self.engine = engine
+        self.inspection = inspection
+        self.is_embedded = path is not None
+        self.inserter = uuid.uuid4().hex
+        self.expiry_hold = ExpiryHold(path) if path else None
+        self.control = self.expiry_hold.open_engine(engine.client) if self.expiry_hold else engine.client()
+        self.loaders: dict[tuple[Signal, str, Shard], Client] = {}
+        self.spare_space = SpareSpace(path) if path else None
+        self.damage = DamageRegister(path)
+        self.shards = ShardMap(engine.client, engine.layout, quorum)
+
+    def close(self) -> None:
+        for client in (*self.loaders.values(), self.control):
+            with suppress(ClickHouseError):
+                client.close()
+        self.shards.close()
+        self.engine.close()
+
+
 class Store:
     """An open ClickHouse database, either embedded in this process or on a server.
 
@@ -61,19 +88,9 @@ class Store:
     """
 
     def __init__(self, engine: Engine, config: StoreConfig, inspection: Inspection | None = None) -> None:
-        self._engine = engine
-        self._inspection = inspection
-        self._loaders: dict[tuple[Signal, str, Shard], Client] = {}
+        self._backend = _Backend(engine, config.engine, inspection)
         self._recorder_lock = threading.Lock()
         self._is_closed = False
-        self.inserter = uuid.uuid4().hex
-        self.expiry_hold = ExpiryHold(config.engine.path) if isinstance(config.engine, EmbeddedConfig) else None
-        self._control = self.expiry_hold.open_engine(engine.client) if self.expiry_hold else engine.client()
-        self.is_embedded = isinstance(config.engine, EmbeddedConfig)
-        self.spare_space = SpareSpace(config.engine.path) if isinstance(config.engine, EmbeddedConfig) else None
-        self.damage = DamageRegister(config.engine.path if isinstance(config.engine, EmbeddedConfig) else None)
-        quorum = None if isinstance(config.engine, EmbeddedConfig) else config.engine.quorum
-        self.shards = ShardMap(engine.client, engine.layout, quorum)
         self.secret_keys = config.secret_keys
         self.span_overrides = config.span_overrides
         self.history_since = 0
@@ -86,7 +103,31 @@ class Store:
 
     @property
     def layout(self) -> Layout:
-        return self._engine.layout
+        return self._backend.engine.layout
+
+    @property
+    def is_embedded(self) -> bool:
+        return self._backend.is_embedded
+
+    @property
+    def inserter(self) -> str:
+        return self._backend.inserter
+
+    @property
+    def shards(self) -> ShardMap:
+        return self._backend.shards
+
+    @property
+    def damage(self) -> DamageRegister:
+        return self._backend.damage
+
+    @property
+    def spare_space(self) -> SpareSpace | None:
+        return self._backend.spare_space
+
+    @property
+    def expiry_hold(self) -> ExpiryHold | None:
+        return self._backend.expiry_hold
 
     def points_deleted_before(self, now: int) -> int:
         """Return `points_cutoff`. It never includes the last day, even if the clock was ahead. now: unix seconds."""
@@ -131,10 +172,7 @@ class Store:
 
     def swap_engines(self, other: Store) -> None:
         """Continue on the engine of another store, which gets this one. Neither may be running a statement."""
-        private = ("_engine", "_inspection", "_control", "_loaders")
-        public = ("inserter", "is_embedded", "spare_space", "damage", "expiry_hold", "shards")
-        for name in (*private, *public):
-            vars(self)[name], vars(other)[name] = vars(other)[name], vars(self)[name]
+        self._backend, other._backend = other._backend, self._backend
         for store in (self, other):
             for pool in store._pools:
                 pool.reconnect(store.layout)
@@ -178,7 +216,7 @@ class Store:
             for shard, blocks in zip(shards, native.convert(METRICS, frame, limits, len(shards)), strict=True):
                 with self._loader(METRICS, _RECORDER, shard) as shard_client:
                     for table, block in blocks:
-                        self._engine.insert_block(shard_client, table, block, token)
+                        self._backend.engine.insert_block(shard_client, table, block, token)
 
     def insert_block(
         self, table: str, block: bytes, token: str, signal: Signal = TRACES, shard: Shard = _FIRST_SHARD
@@ -188,31 +226,31 @@ class Store:
         Calls for different shards may run at the same time.
         """
         with self._loader(signal, self.inserter, shard) as client:
-            self._engine.insert_block(client, table, block, token)
+            self._backend.engine.insert_block(client, table, block, token)
 
     def protobuf(self, message: str) -> Settings:
         """Return the settings with which `queries.raw` returns `message` of otlp.proto in the format `Protobuf`."""
-        return self._engine.protobuf(message)
+        return self._backend.engine.protobuf(message)
 
     def fit_settings(self, settings: Settings) -> Settings:
         """Return the settings for a SETTINGS clause, with limits and hints that the engine allows its user."""
-        return self._engine.fit(settings)
+        return self._backend.engine.fit(settings)
 
     def require_collector_settings(self) -> None:
         """Raise StoreError if the engine forbids a setting that the inserts of segments or the rollups need."""
-        self._engine.require({**LOAD_SETTINGS, **COLLECTOR_STATEMENT_SETTINGS})
+        self._backend.engine.require({**LOAD_SETTINGS, **COLLECTOR_STATEMENT_SETTINGS})
 
     def command(self, sql: str, parameters: Mapping[str, Any] | None = None) -> None:
         """Run an SQL statement that returns no rows, such as CREATE TABLE."""
         try:
-            self._control.command(sql, dict(parameters or {}))
+            self._backend.control.command(sql, dict(parameters or {}))
         except ClickHouseError as error:
             raise query_error(error) from error
 
     def rows(self, sql: str, parameters: Mapping[str, Any] | None = None) -> list[dict[str, Any]]:
         """Run an SQL query without limits, and return its rows. This is for use at startup and in commands."""
         try:
-            result = self._control.query(sql, dict(parameters or {}))
+            result = self._backend.control.query(sql, dict(parameters or {}))
         except ClickHouseError as error:
             raise query_error(error) from error
         return list(result.named_results())
@@ -223,16 +261,13 @@ class Store:
             pool.close()
         with self._recorder_lock:  # the thread of a cancelled task may still insert
             self._is_closed = True
-        with self._inspection.closing(self.rows) if self._inspection else nullcontext():
-            for client in (*self._loaders.values(), self._control):
-                with suppress(ClickHouseError):
-                    client.close()
-            self.shards.close()
-            self._engine.close()
+        inspection = self._backend.inspection
+        with inspection.closing(self.rows) if inspection else nullcontext():
+            self._backend.close()
 
     def _add_pool(self, size: int, limits: QueryLimits, settings: Settings | None, gate: Gate) -> QueryPool:
         pool = QueryPool(
-            lambda: self._engine.client(settings),
+            lambda: self._backend.engine.client(settings),
             size,
             limits,
             self.layout,
@@ -252,16 +287,16 @@ class Store:
         if self._is_closed:
             raise StoreUnavailable("the store is closed")
         try:
-            if (signal, inserter, shard) not in self._loaders:
+            if (signal, inserter, shard) not in self._backend.loaders:
                 settings = {
                     **LOAD_SETTINGS,
                     **(SPAN_LOAD_SETTINGS if signal is TRACES else {}),
                     "log_comment": LOG_COMMENT + inserter,
                 }
                 settings |= shard.insert_settings if self.layout.is_cluster else {}
-                self._loaders[signal, inserter, shard] = self._engine.client(settings)
+                self._backend.loaders[signal, inserter, shard] = self._backend.engine.client(settings)
             with self.spare_space.ordinary_write() if self.spare_space else nullcontext():
-                yield self._loaders[signal, inserter, shard]
+                yield self._backend.loaders[signal, inserter, shard]
         except ClickHouseError as error:
             raise insert_error(error) from error
 

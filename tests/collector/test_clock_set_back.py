@@ -35,7 +35,7 @@ def insert(store, tmp_path):
 @pytest.mark.parametrize("is_embedded", [True, False])
 @pytest.mark.parametrize("restarts", [False, True])
 async def test_map_gets_the_spans_that_arrive_afterwards(store, insert, monkeypatch, caplog, restarts, is_embedded):
-    store.is_embedded = is_embedded
+    store._backend.is_embedded = is_embedded
     minute, rollup = minutes_ago(10), create_rollup(store)
     insert("web", minute)
     with monkeypatch.context() as patch:

@@ -65,7 +65,7 @@ class LaggingReplica:
 def store(store):
     for table in LAGGING_TABLES:
         store.command(f"CREATE TABLE hidden_{table} AS {table}")
-    store.is_embedded = False
+    store._backend.is_embedded = False
     return store
 
 
@@ -118,7 +118,7 @@ async def test_segment_that_becomes_visible_late_is_found(store, replica, has_ne
 
 
 async def test_watermark_alone_misses_that_segment(store, replica, monkeypatch):
-    monkeypatch.setattr(store, "is_embedded", True)
+    monkeypatch.setattr(store._backend, "is_embedded", True)
     rollup = create_rollup(store)
     blocks = replica.write(serialized("web", span(kind=SERVER, start=minutes_ago(10))))
     await rollup.step()

@@ -140,7 +140,7 @@ async def test_option_selects_when_names_get_their_namespace(start, store, tenan
 
 @pytest.mark.anyio
 async def test_collectors_agree_on_the_earlier_claim(store, tenant, monkeypatch):
-    monkeypatch.setattr(store, "is_embedded", False)
+    monkeypatch.setattr(store._backend, "is_embedded", False)
     monkeypatch.setattr(service_claims, "_LOAD_SECONDS", 0)
     early, late = ServiceClaims(lambda: time.time() - 1), ServiceClaims()
     early.claim(tenant, "billing", "wholesale")

@@ -54,7 +54,7 @@ async def test_audit_records_that_a_replica_lacks_are_not_reported_as_deleted(sh
         return False
 
     async def catch_up(table, seconds):
-        store._control.raw_insert(table, insert_block=bytes.fromhex(row_text), fmt="RowBinary")
+        store._backend.control.raw_insert(table, insert_block=bytes.fromhex(row_text), fmt="RowBinary")
         return True
 
     assert "1 records are missing" in (await process.owner.verify_audit_log()).faults[0]

@@ -151,7 +151,7 @@ def test_only_a_collector_needs_synchronous_inserts(server):
 
 def test_each_request_has_the_required_settings_in_case_the_profile_changes(server):
     with server.open() as store:
-        url = store._engine._pool._add_settings("http://host/?query_id=1&limit=3")
+        url = store._backend.engine._pool._add_settings("http://host/?query_id=1&limit=3")
 
     assert "&join_use_nulls=0" in url
     assert "limit=0" not in url

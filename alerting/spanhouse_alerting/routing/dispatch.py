@@ -31,6 +31,7 @@ from spanhouse_storage.tenant import DEFAULT_TENANT
 
 from spanhouse_alerting.acknowledgement import Acknowledgement
 from spanhouse_alerting.alert import Alert, fingerprint
+from spanhouse_alerting.announcement import Announcement, phase_of
 from spanhouse_alerting.incidents.incident import Incident
 from spanhouse_alerting.notification import (
     ALL_RESOLVED,
@@ -47,7 +48,7 @@ from spanhouse_alerting.record import Record
 from spanhouse_alerting.routing.backlog import Backlog, by_importance
 from spanhouse_alerting.routing.membership import Member, Membership
 from spanhouse_alerting.routing.news import News, find_cause, find_news, forget_severity, remember
-from spanhouse_alerting.routing.records import Announcement, NotificationGroup, phase_of
+from spanhouse_alerting.routing.records import NotificationGroup
 from spanhouse_alerting.routing.router import Router
 from spanhouse_alerting.routing.silence_index import SilenceIndex
 from spanhouse_alerting.routing.tree import GroupIdentity

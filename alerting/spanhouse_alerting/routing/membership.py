@@ -20,9 +20,10 @@ from spanhouse_runtime.units import MINUTE_MS
 
 from spanhouse_alerting.acknowledgement import Acknowledgement, find_acknowledgement
 from spanhouse_alerting.alert import RESOLVED_RETENTION, Alert
+from spanhouse_alerting.announcement import Announcement, Hold, Phase, phase_of
 from spanhouse_alerting.incidents.incident import Incident
 from spanhouse_alerting.matchers import matches
-from spanhouse_alerting.routing.records import Announcement, Hold, NotificationGroup, Phase, phase_of
+from spanhouse_alerting.routing.records import NotificationGroup
 from spanhouse_alerting.routing.router import Placement, Router, Routing
 from spanhouse_alerting.routing.silence_index import SilenceIndex
 from spanhouse_alerting.routing.tree import GroupIdentity, Node

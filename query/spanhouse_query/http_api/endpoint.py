@@ -4,7 +4,7 @@ import inspect
 import re
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import KW_ONLY, dataclass, field, replace
-from typing import TYPE_CHECKING, Any, cast, get_args, get_origin
+from typing import Any, Protocol, cast, get_args, get_origin
 
 from pydantic import BaseModel, ValidationError
 from spanhouse_access.control import AccessControl
@@ -12,6 +12,7 @@ from spanhouse_access.identity import Identity
 from spanhouse_access.origin import Origin
 from spanhouse_access.roles import Action
 from spanhouse_runtime.type_aliases import resolve
+from starlette.requests import Request
 from starlette.responses import Response
 
 from spanhouse_query.config import QueryConfig
@@ -31,8 +32,11 @@ from spanhouse_query.store_access.expiry import DataKind
 from spanhouse_query.store_access.query_cache import TenantCache
 from spanhouse_query.store_access.reader import Reader
 
-if TYPE_CHECKING:
-    from spanhouse_query.http_api.adapter import EndpointAdapter
+
+class Adapter(Protocol):
+    """Serves an endpoint over HTTP (adapter.py)."""
+
+    async def handle(self, request: Request) -> Response: ...
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,7 +116,7 @@ class Endpoint:
         file if its type is `bytes`. A field `tenant` is an alternative to the header.
     permission: the action that clients must be allowed to perform for their tenant, or who else may send requests.
     prefix: the start of the path.
-    adapter: follows the HTTP conventions of another API, such as that of Prometheus.
+    adapter: a subclass of `EndpointAdapter` for the HTTP conventions of another API, such as that of Prometheus.
     success_status: status code of the response that the handler returns.
     response_model: model of the JSON response. The default is the annotated return type of the handler.
     media_types: other media types of the response with their JSON schemas.
@@ -133,7 +137,7 @@ class Endpoint:
     permission: Permission
     _: KW_ONLY
     prefix: str = "/api/v1"
-    adapter: type[EndpointAdapter] | None = None
+    adapter: Callable[..., Adapter] | None = None
     success_status: int = 200
     response_model: type[BaseModel] | None = None
     media_types: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)

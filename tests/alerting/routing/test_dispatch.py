@@ -4,10 +4,11 @@ from dataclasses import replace
 import pytest
 from spanhouse_alerting.acknowledgement import Acknowledgement
 from spanhouse_alerting.alert import Alert
+from spanhouse_alerting.announcement import Announcement
 from spanhouse_alerting.incidents.incident import Cause, Incident
 from spanhouse_alerting.routing import dispatch as dispatch_module
 from spanhouse_alerting.routing.dispatch import RECORD_TYPES, dispatch, next_dispatch
-from spanhouse_alerting.routing.records import Announcement, NotificationGroup
+from spanhouse_alerting.routing.records import NotificationGroup
 from spanhouse_alerting.routing.tree import Node
 
 from tests.alerting.routing.timeline import Timeline

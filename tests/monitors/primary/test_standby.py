@@ -6,7 +6,6 @@ import pytest
 from prometheus_client import CollectorRegistry
 from spanhouse_alerting.acknowledgement import Acknowledgement
 from spanhouse_alerting.configuration import Configuration
-from spanhouse_alerting.delivery import exchange
 from spanhouse_alerting.external_alerts import ExternalAlert
 from spanhouse_alerting.http_api.notifications import notification_answer
 from spanhouse_alerting.matchers import parse_matchers
@@ -20,10 +19,9 @@ from spanhouse_alerting.state import TenantState
 from spanhouse_monitors.primary.shared_entries import SharedEntries
 
 from tests.alerting.clock import NOON
-from tests.alerting.delivery.recipients import http_recipient
 from tests.alerting.routing.timeline import Timeline
 from tests.alerting.service.files import write_files
-from tests.support.polling import MAX_SECONDS
+from tests.support.alerting_fixtures import anyio_backend, shared_store, store, webhook  # noqa: F401
 
 pytestmark = pytest.mark.anyio
 
@@ -199,28 +197,8 @@ class Instance:
 
 
 @pytest.fixture
-def anyio_backend():
-    return "asyncio"
-
-
-@pytest.fixture
-def webhook(monkeypatch):
-    monkeypatch.setattr(exchange, "TIMEOUT_SECONDS", MAX_SECONDS)
-    with http_recipient() as recipient:
-        yield recipient
-
-
-@pytest.fixture(scope="module")
-def shared_store(open_shared_store):
-    with open_shared_store() as store:
-        yield store
-
-
-@pytest.fixture
-def start(shared_store, tmp_path, webhook):
-    for table in ("leases", "alert_changes", "alert_acts"):
-        shared_store.command(f"TRUNCATE TABLE {table}")
-    return lambda **settings: Instance(shared_store, write_files(tmp_path, webhook.url, **settings))
+def start(store, tmp_path, webhook):  # noqa: F811
+    return lambda **settings: Instance(store, write_files(tmp_path, webhook.url, **settings))
 
 
 @pytest.mark.slow

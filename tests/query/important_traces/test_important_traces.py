@@ -88,7 +88,7 @@ def test_every_way_to_open_a_trace_has_the_same_answer_after_it_expired(service,
     answers, (traces, logs) = read(requests), read(totals)
     assert (sorted(trace["spans"] for trace in traces["traces"]), len(logs["logs"])) == ([1, 3], 3)
     expire(service, tenant)
-    monkeypatch.setattr(service.store, "inserter", "other")  # empties the cache
+    monkeypatch.setattr(service.store._backend, "inserter", "other")  # empties the cache
 
     assert read(requests) == answers
     assert [log["body"] for log in service.get(f"{own}/logs", tenant=tenant)["logs"]] == ["a", "a"]

@@ -108,7 +108,7 @@ def test_repeated_map_only_runs_statements_whose_answer_can_change(service, tena
     parameters, statements = {"from": now - 11 * MINUTE, "to": now - 9 * MINUTE}, []
     if not is_embedded:
         monkeypatch.setattr(service.store, "write_count", lambda *_: None)
-        monkeypatch.setattr(service.store, "is_embedded", False)
+        monkeypatch.setattr(service.store._backend, "is_embedded", False)
     for name in ("rows", "raw"):
         run = getattr(service.store.queries, name)
         monkeypatch.setattr(service.store.queries, name, partial(record_statement, statements, run))

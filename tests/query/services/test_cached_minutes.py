@@ -93,7 +93,7 @@ def loaded_rows(monkeypatch):
 @pytest.mark.parametrize("has_other_writers", [False, True])
 def test_only_minutes_with_new_spans_are_read(service, tenant, monkeypatch, loaded_rows, has_other_writers):
     if has_other_writers:
-        monkeypatch.setattr(service.store, "is_embedded", False)
+        monkeypatch.setattr(service.store._backend, "is_embedded", False)
     feed_requests(service, tenant, [2, 4, 6])
     assert [count_requests(service, tenant) for _ in range(2)] == [{"web": 3}] * 2
     feed_requests(service, tenant, [4])
@@ -103,7 +103,7 @@ def test_only_minutes_with_new_spans_are_read(service, tenant, monkeypatch, load
 
 
 def test_minute_from_a_lagging_replica_is_read_again(service, tenant, monkeypatch):
-    monkeypatch.setattr(service.store, "is_embedded", False)
+    monkeypatch.setattr(service.store._backend, "is_embedded", False)
     feed_requests(service, tenant, [2], ["web", "cart"])
     read, lag = summary._read_periods, {"where": "r.service = 'web'"}
     with monkeypatch.context() as patch:
