@@ -21,7 +21,6 @@ from spanhouse_monitors.primary.shared_entries import SharedEntries
 from tests.alerting.clock import NOON
 from tests.alerting.routing.timeline import Timeline
 from tests.alerting.service.files import write_files
-from tests.support.alerting_fixtures import anyio_backend, shared_store, store, webhook  # noqa: F401
 
 pytestmark = pytest.mark.anyio
 
@@ -197,7 +196,7 @@ class Instance:
 
 
 @pytest.fixture
-def start(store, tmp_path, webhook):  # noqa: F811
+def start(store, tmp_path, webhook):
     return lambda **settings: Instance(store, write_files(tmp_path, webhook.url, **settings))
 
 

@@ -1,0 +1,1 @@
+from tests.support.alerting_fixtures import anyio_backend, shared_store, store, webhook  # noqa: F401
