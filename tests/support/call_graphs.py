@@ -46,7 +46,7 @@ PEERS = (
     {"messaging.system": "kafka", "messaging.operation": "receive", "messaging.batch.message_count": 0},
     {"messaging.destination.name": "amq.gen-JzTY20BRgKO", "messaging.operation.type": "send"},
 )
-# Otherwise the native module guesses a queue where the frozen views do not (see test_inferred_queues.py).
+# Otherwise the native module guesses a queue (see test_inferred_queues.py).
 DIRECT_MESSAGE = {"spanhouse.channel": "events"}
 KINDS = (SERVER, CLIENT, INTERNAL, PRODUCER, CONSUMER, Span.SPAN_KIND_UNSPECIFIED)
 

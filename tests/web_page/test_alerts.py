@@ -269,10 +269,9 @@ def test_metric_with_a_baseline_shows_the_expected_range(session, server):
     expect(page.get_by_role("cell", name="5 (expected 2 to 9)").first).to_be_visible()
 
 
-def test_earlier_links_open_their_views_and_text_stays_text(session, webhook):
+def test_links_open_their_views_and_text_stays_text(session, webhook):
     alert = webhook.requests[0].json["alerts"][0]
-    page = session.open(f"/alerts?incident={alert['labels']['incident']}")
-    expect(page).to_have_url(f"{session.url}/incidents/{alert['labels']['incident']}")
+    page = session.open(f"/incidents/{alert['labels']['incident']}")
     expect(page.get_by_role("heading", name="<b>down</b>")).to_be_visible()
     expect(page.locator("main a[target]")).to_have_text(["https://example.org/cart"])
 
@@ -281,9 +280,8 @@ def test_earlier_links_open_their_views_and_text_stays_text(session, webhook):
     pending.get_by_text("1 pending alert").click()
     expect(pending.get_by_text("Patient", exact=True).first).to_be_visible()
 
-    for url in (alert["generatorURL"], f"{session.url}/alerts?view=rules&search=CartDown"):
-        page.goto(url)
-        expect(page.get_by_role("main").locator("tbody tr")).to_have_text([re.compile("CartDown")])
+    page.goto(alert["generatorURL"])
+    expect(page.get_by_role("main").locator("tbody tr")).to_have_text([re.compile("CartDown")])
 
     session.open("/#/silences/new?filter=" + quote('{service="cart"}'))
     expect(page.get_by_label("Labels")).to_have_value('{service="cart"}')
@@ -411,7 +409,7 @@ def test_old_incident_shows_its_times_and_shared_alerts_and_links_to_its_explana
 def test_notifications_show_failures_first(session, server):
     post_json(server, "/api/v1/notifications/test", {"receiver": "backup"})
 
-    page = session.open("/alerts?view=messages")
+    page = session.open("/incidents?view=notifications")
 
     expect(page.get_by_role("alert")).to_contain_text("Delivery to team has been failing")
     notifications = page.get_by_role("list", name="Notifications").get_by_role("listitem")

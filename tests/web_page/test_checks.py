@@ -155,7 +155,7 @@ def test_alert_and_service_lead_to_check_and_trace(session, server):
         alerts = server.get_json("/api/v1/alerts")["alerts"]
         return [alert["incident"] for alert in alerts if alert["labels"].get("check_name") == BROKEN]
 
-    page = session.open(f"/alerts?incident={eventually(lambda: next(filter(None, incidents()), None))}")
+    page = session.open(f"/incidents/{eventually(lambda: next(filter(None, incidents()), None))}")
     alert = page.get_by_role("listitem").filter(has_text=BROKEN).filter(has_text="Open trace").first
     expect(alert.get_by_role("link", name="Open trace")).to_have_attribute("href", re.compile(r"^/traces/\w{32}$"))
     alert.get_by_role("link", name="Open check").click()

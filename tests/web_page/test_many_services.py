@@ -30,7 +30,7 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningServer]:
 
 
 def test_only_visible_rows_are_rendered(session: BrowserSession) -> None:
-    page = session.open("/?sort-services=Service")
+    page = session.open("/services?sort-services=Service")
     table = page.get_by_role("table", name="Services")
     first, last = (page.get_by_role("link", name=name, exact=True) for name in ("service-000", "service-499"))
     expect(first).to_be_visible()
@@ -48,7 +48,7 @@ def test_only_visible_rows_are_rendered(session: BrowserSession) -> None:
 
 
 def test_keyboard_reaches_rows_that_are_not_rendered(session: BrowserSession) -> None:
-    page = session.open("/?sort-services=Service")
+    page = session.open("/services?sort-services=Service")
     expect(page.get_by_role("link", name="service-000", exact=True)).to_be_visible()
     for number in range(120):
         page.keyboard.press("j")

@@ -166,7 +166,7 @@ def test_rows_stay_under_pointer_and_focus(session: BrowserSession, server: Runn
 
 def test_sorted_table_keeps_order_under_pointer(session: BrowserSession, server: RunningServer) -> None:
     post(server, {"sorted": [span("first", kind=SERVER, duration=SECOND), span("second", kind=SERVER)]})
-    page = session.open("/services/sorted?range=5m&sort-operations=p95")
+    page = session.open("/services/sorted?range=5m&view=operations&sort-operations=p95")
     rows = page.get_by_role("table", name="Operations").locator("tbody tr")
     expect(rows).to_contain_text(["first", "second"])
     rows.first.hover()

@@ -228,12 +228,13 @@ def test_overview_says_that_nobody_is_notified(session: BrowserSession) -> None:
     expect(notice.get_by_role("link")).to_have_attribute("href", re.compile(r"^/receivers\?.*new=1"))
 
 
-def test_earlier_addresses_keep_their_filters(session: BrowserSession) -> None:
-    page = open_page(session, "/?team=growth&sort-services=p95+change")
+def test_addresses_have_filters(session: BrowserSession) -> None:
+    page = open_page(session, "/services?team=growth&sort-services=p95")
     expect(rows(page).locator("bdi")).to_have_text(["search", "ads"])
     expect(page.get_by_role("heading", level=1)).to_have_text("Services")
 
-    expect(rows(open_page(session, "/services/shop?search=11"), "Operations").locator("bdi")).to_have_text(["GET /11"])
+    page = open_page(session, "/services/shop?view=operations&search=11")
+    expect(rows(page, "Operations").locator("bdi")).to_have_text(["GET /11"])
 
 
 def test_service_is_not_green_while_it_has_a_regression(session: BrowserSession) -> None:

@@ -55,7 +55,7 @@ def test_failure_is_traced_from_services_to_span(session: BrowserSession) -> Non
 
 
 def test_failure_is_traced_by_keyboard(session: BrowserSession) -> None:
-    page = session.open("/?sort-services=Service")  # rows lose the focus when their order changes
+    page = session.open("/services?sort-services=Service")  # rows lose the focus when their order changes
     expect(page.get_by_role("link", name="payment", exact=True)).to_be_visible()
     page.keyboard.press("j")
     service = page.locator("tbody a:focus").inner_text()

@@ -1,7 +1,7 @@
 """Alerts whose series have got more labels, which tell their resource from one that has just appeared.
 
 Labels apply to the past too, so such a series was already true at the previous evaluation. Its alert keeps its labels
-until it resolves, and has those of the series as its `coverage`.
+until it resolves, and has those of the series as its `coverage`. It then continues while a series in there is true.
 """
 
 from collections import defaultdict

@@ -181,7 +181,8 @@ class Incident(Record):
 
     alerts: fingerprints of all alerts that have belonged to it. services, environments: those that they name.
     last_alert_at: when the latest of them began to fire. recovered_at: since when none of its alerts fires.
-    merged_into: id of the incident that took over its alerts. is_arranged: whether a user has split or merged it.
+    merged_into: id of the incident that took over its alerts.
+    is_arranged: whether its alerts stay together, as after a user has split or merged it.
     notes: the latest ones.
 
     revision: how often alerts have left, or have joined that the cause does not explain.

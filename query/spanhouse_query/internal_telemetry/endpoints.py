@@ -126,7 +126,7 @@ class StoreStatus(BaseModel):
     )
     warnings: list[str] | None = Field(
         default=None,
-        description="Sentences about the version of ClickHouse and the repair of stored spans, each with its remedy. "
+        description="Sentences about the version of ClickHouse and about restored data, each with its remedy. "
         "Null without any, and for clients that get no totals.",
     )
     history_since: str | None = Field(

@@ -107,7 +107,7 @@ class Entrances:
     def __init__(self, work: Mapping[str, Work], table: EdgeTable) -> None:
         self._work = defaultdict(Work, work)
         rows = map(_Calls, table.edges(), *(table.counts[name].tolist() for name in MEASURES), strict=True)
-        # In the hours that release 0.4.0 rolls up, the second row of a call through sidecars has lost its client.
+        # In old hours, the second row of a call through sidecars can lack its client.
         self._rows = [row for row in rows if row.edge.client or row.edge.client_type not in _NAMED_TYPES]
         self._clients = self._find_clients()
         self._callers = self._count_callers()

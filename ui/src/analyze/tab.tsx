@@ -2,7 +2,7 @@ import { useMemo } from "preact/hooks";
 
 import type { QueryResult } from "../api/query";
 import { useSaveActions } from "../components/chart-menu";
-import { ExportItem } from "../components/export-item";
+import { ExportItem } from "../shell/export-item";
 import { Icon } from "../components/icon";
 import { Name } from "../components/name";
 import { type Choice, Picker } from "../components/picker";
@@ -12,7 +12,7 @@ import { splitNames } from "../filter/conditions";
 import { FilterHints } from "../filter/hints";
 import { COUNTRY_LIMIT, isCountryLabel } from "../locations/country-map";
 import { downloadCsv } from "../pages/dashboards/csv";
-import type { PanelDraft } from "../pages/dashboards/types";
+import type { PanelDraft } from "../api/types";
 import { parameter, parameterValues, setParameters } from "../state/location";
 import { measureChoices, useNames } from "./choices";
 import { analysisRows } from "./groups";

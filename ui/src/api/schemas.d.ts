@@ -554,7 +554,7 @@ export type CauseAnswer = {
     changes: NewVersionAnswer[];
     /** Edges that appeared shortly before. */
     new_edges: NewEdgeAnswer[];
-    /** Null if an older version did so. */
+    /** When it was found, if that is known. */
     determined: string | null;
     /** Empty, like `lines`, unless this version has found it in traces. */
     headline: string;
@@ -1155,7 +1155,7 @@ export type DeletionAnswer = {
 export type DeletionRequest = {
     /** Complete ids of traces. */
     traces: string[] | null;
-    /** Filter for spans and log records. */
+    /** Filter for spans, log records and labels of metrics. */
     where: string | null;
     /** A service, with its metrics and rollups. */
     service: string | null;
@@ -2030,8 +2030,8 @@ export type ImportantTrace = {
     spans: number;
     errors: number;
     reasons: ("pinned" | "incident" | "error" | "failed" | "slow")[];
-    /** Nanoseconds since 1970. */
-    kept_until: string;
+    /** Nanoseconds since 1970; null if it stays until it is unpinned. */
+    kept_until: string | null;
 };
 
 export type ImportantTraces = {
@@ -2807,7 +2807,7 @@ export type Meta = {
     estimated: EstimatedRange | null;
     /** Set if calls to hosts ended in the last seconds: how many are left out until it is known whether a service received them. */
     waiting: number | null;
-    /** Set if calls are left out that may belong to the requested environment: how many. Their service runs in several, and they were stored without one, for example before release 0.5. */
+    /** Set if calls are left out that may belong to the requested environment: how many. Their service runs in several, and they were stored without one. */
     without_environment: number | null;
     /** For the part before `live`: spans that arrived before this time are rolled up, later ones follow within seconds. Nanoseconds since 1970. */
     rolled_up: string | null;
@@ -4681,7 +4681,7 @@ export type StoreStatus = {
     problem: string | null;
     /** Null without any, and for clients that get no totals. */
     damaged_parts: DamagedPart[] | null;
-    /** Sentences about the version of ClickHouse and the repair of stored spans, each with its remedy. Null without any, and for clients that get no totals. */
+    /** Sentences about the version of ClickHouse, each with its remedy. Null without any, and for clients that get no totals. */
     warnings: string[] | null;
     /** While `spanhouse promote` copies the history: the time from which it is complete, nanoseconds since 1970. Otherwise null. */
     history_since: string | null;
@@ -5160,8 +5160,8 @@ export type TraceLogsAnswer = {
 export type TraceRetention = {
     /** Id of the trace, in hexadecimal. */
     trace_id: string;
-    /** When its retention ends, in nanoseconds since 1970. */
-    kept_until: string;
+    /** In nanoseconds since 1970; null if it stays until it is unpinned. */
+    kept_until: string | null;
     /** Why it is important. Empty for other traces. */
     reasons: ("pinned" | "incident" | "error" | "failed" | "slow")[];
     /** Who pinned it; empty without a login, and null without a pin. */

@@ -1,5 +1,5 @@
 /** The generated types of the API that several pages use, and types derived from them. */
-import type { Edge, Node, Operation, Producer, Status as StatusAnswer } from "./schemas";
+import type { Dashboard, Edge, Node, Operation, Producer, Status as StatusAnswer } from "./schemas";
 
 export type {
   CatalogueAnswer as Metrics,
@@ -48,3 +48,9 @@ export interface Status extends StatusAnswer {
     quarantined: number | null;
   };
 }
+
+export type Panel = Dashboard["panels"][number];
+export type PanelOf<Type extends Panel["type"]> = Extract<Panel, { type: Type }>;
+
+/** A panel without the fields for which the service has defaults. */
+export type PanelDraft = { [Type in Panel["type"]]: Partial<PanelOf<Type>> & { type: Type } }[Panel["type"]];

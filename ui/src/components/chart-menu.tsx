@@ -1,17 +1,14 @@
 import type { ComponentChildren } from "preact";
-import { useState } from "preact/hooks";
+import { useContext, useState } from "preact/hooks";
 
 import { alertSummary } from "../api/alert-summary";
 import { dashboardButtonAttributes, describeRequirement } from "../api/me";
 import { joinConditions, requestsOnly } from "../filter/conditions";
-import type { PanelDraft } from "../pages/dashboards/types";
+import type { PanelDraft } from "../api/types";
 import { link } from "../state/location";
 import { Icon } from "./icon";
-import { lazy } from "./lazy";
 import { Menu } from "./menu";
-
-const AddDialog = lazy(async () => (await import("../pages/dashboards/add-dialog")).AddDialog, { isDialog: true });
-const CreateAlert = lazy(async () => (await import("../pages/rules/create-alert")).CreateAlert, { isDialog: true });
+import { SaveDialogs } from "./save-dialogs";
 
 const MEASURED_PANELS: readonly string[] = ["latency", "heatmap", "analyze", "logs", "metric", "promql", "gauge", "geomap", "table"];
 
@@ -47,8 +44,9 @@ export function ChartMenu({ title, panel, traces, children }: Props) {
 /** Return the buttons that save a chart as a rule or a panel, and the dialog that one of them has opened. */
 export function useSaveActions(panel: PanelDraft | undefined) {
   const [opened, open] = useState<"alert" | "dashboard">();
+  const dialogs = useContext(SaveDialogs);
   if (!panel) return {};
-  const Dialog = opened === "alert" ? CreateAlert : AddDialog;
+  const Dialog = opened && dialogs[opened];
   const buttons = (
     <>
       {MEASURED_PANELS.includes(panel.type) && alertSummary.value && (
@@ -65,7 +63,7 @@ export function useSaveActions(panel: PanelDraft | undefined) {
       </button>
     </>
   );
-  return { buttons, dialog: opened && <Dialog panel={panel} close={() => open(undefined)} /> };
+  return { buttons, dialog: Dialog && <Dialog panel={panel} close={() => open(undefined)} /> };
 }
 
 /** Return the filter for the spans of a panel, or undefined if it shows something else. */

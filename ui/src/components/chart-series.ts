@@ -1,7 +1,7 @@
 import type { ComponentChildren } from "preact";
 
 import type { Severity } from "../api/alert-summary";
-import type { PanelDraft } from "../pages/dashboards/types";
+import type { PanelDraft } from "../api/types";
 import type { ExplainSubject } from "./explain-link";
 import { SERIES_COLOURS, distinctColours, serviceColour, serviceColours } from "./service-colour";
 

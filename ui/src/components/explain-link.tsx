@@ -1,6 +1,6 @@
 import type { ComponentChildren } from "preact";
 
-import type { PanelDraft } from "../pages/dashboards/types";
+import type { PanelDraft } from "../api/types";
 import { link } from "../state/location";
 import { isLive, liveRange } from "../state/range";
 

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 
-import { Dialog } from "../shell/dialog";
+import { Dialog } from "./dialog";
 import { withManualLinks } from "./manual-link";
 import "./form-dialog.css";
 

@@ -2,7 +2,6 @@ import type { ComponentChildren } from "preact";
 
 import { parameter, setParameters } from "../state/location";
 import { useColumnWidths } from "./column-widths";
-import { namesColumn } from "./former-titles";
 import { useSteadyOrder } from "./in-use";
 import { useVisibleTableRows } from "./visible-table-rows";
 
@@ -33,7 +32,7 @@ interface Props<Row> {
 export function Table<Row>({ caption, columns, rows, rowKey, footer = [] }: Props<Row>) {
   const name = `sort-${caption.toLowerCase().replaceAll(" ", "-")}`;
   const [title = "", reversed] = parameter(name).split("!");
-  const column = columns.find((candidate) => candidate.sortValue && namesColumn(title, candidate.title));
+  const column = columns.find((candidate) => candidate.sortValue && candidate.title === title);
   const sorted = column?.sortValue ? sort(rows, column.sortValue, reversed !== undefined) : rows;
   const { containerRef, widths, omitted } = useColumnWidths(columns, rows);
   const classes = columns.map(({ sortValue, priority }, index) =>

@@ -12,7 +12,7 @@ import { createNodeId } from "../pages/map/graph";
 import { link, navigate } from "../state/location";
 import { LIVE_RANGES, range, selectLiveRange } from "../state/range";
 import { THEMES, type Theme, selectTheme } from "../state/theme";
-import { Dialog } from "./dialog";
+import { Dialog } from "../components/dialog";
 import { helpIsOpen, paletteIsOpen } from "./open-dialogs";
 import { type Page, availablePages } from "./pages";
 import { isSettingsPage, settingsViews } from "./settings";

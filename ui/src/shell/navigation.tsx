@@ -9,7 +9,7 @@ import { browserStorage } from "../state/storage";
 import { tenant } from "../state/tenant";
 import { AccountMenu } from "./account-menu";
 import { AlertCounts } from "./alert-counts";
-import { Dialog } from "./dialog";
+import { Dialog } from "../components/dialog";
 import "./navigation.css";
 import { helpIsOpen, paletteIsOpen } from "./open-dialogs";
 import { type Page, availablePages } from "./pages";

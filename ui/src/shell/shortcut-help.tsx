@@ -1,7 +1,7 @@
 import { Icon } from "../components/icon";
 import { ManualLink } from "../components/manual-link";
 import { link } from "../state/location";
-import { Dialog } from "./dialog";
+import { Dialog } from "../components/dialog";
 import { areShortcutsEnabled, setShortcutsEnabled } from "./shortcuts";
 import { helpIsOpen } from "./open-dialogs";
 import { type Page, availablePages } from "./pages";

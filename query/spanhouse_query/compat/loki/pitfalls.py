@@ -1,4 +1,4 @@
-"""Warnings about queries that find less under Loki's rules than they did until 0.3.0, and than people expect.
+"""Warnings about queries that find less under Loki's rules than people expect.
 
 `guess_pitfalls` reads only the query. `find_pitfalls` warns only if the records show that a query misses something.
 """

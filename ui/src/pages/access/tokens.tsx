@@ -1,13 +1,9 @@
 import { useState } from "preact/hooks";
 
 import type { TokenAnswer, TokenList, TokenSecret } from "../../api/schemas";
-import { Icon } from "../../components/icon";
 import { Name } from "../../components/name";
-import { QueryContent } from "../../components/query-content";
-import { SearchField } from "../../components/search-field";
 import type { Column } from "../../components/table";
 import { formatTime } from "../../format";
-import { PageActions } from "../../shell/slots";
 import { Select, TextInput } from "../../components/inputs";
 import { FormDialog } from "../../components/form-dialog";
 import { NamedList } from "./named-list";
@@ -45,25 +41,16 @@ export function TokensView() {
   return (
     <>
       {secret && <SecretNotice secret={secret} close={() => setSecret(undefined)} />}
-      <PageActions>
-        <button type="button" class="main" onClick={() => setDialog("new")}>
-          <Icon name="plus" /> New token
-        </button>
-      </PageActions>
-      <div class="tools">
-        <SearchField label="Search names and roles" isMainFilter />
-      </div>
-      <QueryContent query={query}>
-        {({ tokens }) => (
-          <NamedList
-            caption="Tokens"
-            rows={tokens}
-            rowKey={(token) => `${token.created_at} ${token.name}`}
-            columns={columns}
-            empty="Grafana, scripts, senders and screens on the wall use them instead of a password."
-          />
-        )}
-      </QueryContent>
+      <NamedList
+        caption="Tokens"
+        query={query}
+        rowsOf={(list) => list.tokens}
+        rowKey={(token) => `${token.created_at} ${token.name}`}
+        columns={columns}
+        empty="Grafana, scripts, senders and screens on the wall use them instead of a password."
+        action="New token"
+        create={() => setDialog("new")}
+      />
       {dialog === "new" && <NewTokenDialog showSecret={setSecret} close={close} />}
       {typeof dialog === "object" && (
         <FormDialog

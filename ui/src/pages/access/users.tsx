@@ -3,12 +3,8 @@ import { useState } from "preact/hooks";
 import { me } from "../../api/me";
 import type { UserAnswer, UserList } from "../../api/schemas";
 import { Badge } from "../../components/badge";
-import { Icon } from "../../components/icon";
-import { QueryContent } from "../../components/query-content";
-import { SearchField } from "../../components/search-field";
 import type { Column } from "../../components/table";
 import { formatTime } from "../../format";
-import { PageActions } from "../../shell/slots";
 import { absoluteUrl } from "../../state/path-prefix";
 import { NamedList } from "./named-list";
 import { USERS, useList } from "./requests";
@@ -48,19 +44,16 @@ export function UsersView() {
   return (
     <>
       {secret && <SecretNotice secret={secret} close={() => setSecret(undefined)} />}
-      <PageActions>
-        <button type="button" class="main" onClick={() => setDialog("new")}>
-          <Icon name="plus" /> New user
-        </button>
-      </PageActions>
-      <div class="tools">
-        <SearchField label="Search names and roles" isMainFilter />
-      </div>
-      <QueryContent query={query}>
-        {({ users }) => (
-          <NamedList caption="Users" rows={users} rowKey={(user) => user.name} columns={columns} empty="Users sign in with a password. Their roles decide what they may do." />
-        )}
-      </QueryContent>
+      <NamedList
+        caption="Users"
+        query={query}
+        rowsOf={(list) => list.users}
+        rowKey={(user) => user.name}
+        columns={columns}
+        empty="Users sign in with a password. Their roles decide what they may do."
+        action="New user"
+        create={() => setDialog("new")}
+      />
       {me.value?.provider && (
         <p class="notice">
           Users of {me.value.provider.name} are not listed. They get their roles from the option <code>group_roles</code>.

@@ -8,7 +8,7 @@ import { Name } from "../../components/name";
 import { ErrorNotice, QueryContent } from "../../components/query-content";
 import { SelectControl } from "../../components/select";
 import { ShareBar } from "../../components/share-bar";
-import { ExportItem } from "../../components/export-item";
+import { ExportItem } from "../../shell/export-item";
 import { type Column, Table } from "../../components/table";
 import { joinConditions, serviceInFilter } from "../../filter/conditions";
 import { displayName, formatCount, formatTime, plural } from "../../format";

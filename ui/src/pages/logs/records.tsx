@@ -3,7 +3,7 @@ import { useRef, useState } from "preact/hooks";
 import { type ApiError, type QueryParameters, fetchJson } from "../../api/client";
 import type { LogsAnswer } from "../../api/schemas";
 import { Card } from "../../components/card";
-import { ExportItem } from "../../components/export-item";
+import { ExportItem } from "../../shell/export-item";
 import { type PagedSource, usePagedList } from "../../components/paged-list";
 import { QueryContent } from "../../components/query-content";
 import { showToast } from "../../components/toast";

@@ -4,7 +4,7 @@ import { ApiError, fetchJson } from "../../api/client";
 import { liveUpdates } from "../../api/live-updates";
 import type { LogRecord, TailAnswer } from "../../api/schemas";
 import { Badge } from "../../components/badge";
-import { ExportItem } from "../../components/export-item";
+import { ExportItem } from "../../shell/export-item";
 import { Card } from "../../components/card";
 import { EmptyState } from "../../components/empty-state";
 import { Icon } from "../../components/icon";

@@ -5,7 +5,7 @@ import { OptionList, useOptionList } from "../../components/option-list";
 import { contextAt } from "../../filter/cursor-context";
 import { SPAN_SCHEMA } from "../../filter/schemas";
 import { useSuggestions } from "../../filter/suggestions";
-import { Dialog } from "../../shell/dialog";
+import { Dialog } from "../../components/dialog";
 import { setParameters } from "../../state/location";
 import { DEFAULT_COLUMNS, addedColumns, hiddenColumns, toggled } from "./columns";
 

@@ -1,34 +1,20 @@
-/** Links and saved views with the addresses of earlier versions or of Alertmanager's UI, and titles of the menu. */
+/** Other addresses of pages: those of Alertmanager's UI, `/alerts`, and the titles in the menu. */
 import { effect } from "@preact/signals";
 
-import { link, linkHere, navigate, parameter, pathSegments } from "../state/location";
+import { link, linkHere, navigate, pathSegments } from "../state/location";
 import { PAGES } from "./pages";
 import { VIEWS, settingsViews } from "./settings";
 
-/** The parameters of the list of services, which was the first page. */
-const SERVICE_FILTERS = ["search", "team", "mark", "sort-services", "service"];
-const OPERATION_FILTERS = ["search", "mark", "sort-operations"];
-
-export function redirectFormerLinks(): void {
+export function redirectAliases(): void {
   // A notification template can build a link such as `/#/silences/new?filter=…`.
   const [, view, query] = /^#\/(alerts|silences)[^?]*(.*)/.exec(window.location.hash) ?? [];
   const matchers = new URLSearchParams(query).get("filter") ?? "";
   if (view) navigate(link("/incidents", view === "silences" ? { view, matchers } : {}), { replace: true });
   effect(() => {
-    const target = presentAddress();
+    const path = pathSegments.value.join("/");
+    const target = path === "alerts" ? moveTo("/incidents", {}) : addressOfTitle(path);
     if (target) navigate(target, { replace: true });
   });
-}
-
-function presentAddress(): string | undefined {
-  const path = pathSegments.value.join("/");
-  if (path === "") return SERVICE_FILTERS.some(parameter) ? moveTo("/services", {}) : undefined;
-  if (path.startsWith("services/") && !parameter("view") && OPERATION_FILTERS.some(parameter)) return linkHere({ view: "operations" });
-  if (path !== "alerts") return addressOfTitle(path);
-  const [view, incident] = [parameter("view"), parameter("incident")];
-  if (view === "rules") return moveTo("/rules", { view: "" });
-  if (incident && incident !== "none" && !view) return link(`/incidents/${encodeURIComponent(incident)}`);
-  return moveTo("/incidents", { incident: "", view: view === "messages" ? "notifications" : view });
 }
 
 /** Return the address of the page whose title was typed as a path, such as `/hosts` or `/alert-rules`. */

@@ -1,5 +1,5 @@
-import { PageMenuItems } from "../shell/slots";
-import { Icon } from "./icon";
+import { PageMenuItems } from "./slots";
+import { Icon } from "../components/icon";
 
 export function ExportItem({ run }: { run: () => void }) {
   return (
