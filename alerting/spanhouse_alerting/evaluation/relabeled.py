@@ -1,7 +1,7 @@
 """Alerts whose series have got more labels, which tell their resource from one that has just appeared.
 
 Labels apply to the past too, so such a series was already true at the previous evaluation. Its alert keeps its labels
-until it resolves, and has those of the series as its `coverage`.
+until it resolves, and has those of the series as its `coverage`. It then continues while a series in there is true.
 """
 
 from collections import defaultdict
@@ -44,7 +44,7 @@ def pair_relabeled(
     for series_key, labels in series.items():
         for names, keys in waiting.items():
             values = tuple(map(labels.get, names))
-            if values in keys and (len(names) == len(labels) or was_true(labels)):
+            if values in keys and was_true(labels):
                 pairs[keys.pop(values)] = series_key
                 break
     return pairs

@@ -31,6 +31,7 @@ from spanhouse_storage.tenant import DEFAULT_TENANT
 
 from spanhouse_alerting.acknowledgement import Acknowledgement
 from spanhouse_alerting.alert import Alert, fingerprint
+from spanhouse_alerting.announcement import Announcement, phase_of
 from spanhouse_alerting.incidents.incident import Incident
 from spanhouse_alerting.notification import (
     ALL_RESOLVED,
@@ -47,7 +48,7 @@ from spanhouse_alerting.record import Record
 from spanhouse_alerting.routing.backlog import Backlog, by_importance
 from spanhouse_alerting.routing.membership import Member, Membership
 from spanhouse_alerting.routing.news import News, find_cause, find_news, forget_severity, remember
-from spanhouse_alerting.routing.records import Announcement, NotificationGroup, phase_of
+from spanhouse_alerting.routing.records import NotificationGroup
 from spanhouse_alerting.routing.router import Router
 from spanhouse_alerting.routing.silence_index import SilenceIndex
 from spanhouse_alerting.routing.tree import GroupIdentity
@@ -110,9 +111,6 @@ def _plan(router: Router, state: TenantState, now: int, tenant: str) -> _Plan:
     for group_id, members in membership.members.items():
         announced = [member for member in members if member.announced]
         group = state[NotificationGroup].get(group_id) if announced else None
-        if group and group.severity is None:  # an earlier version has announced it, presumably with the present cause
-            group = remember(group, announced, find_cause(members, state))
-            groups[group_id] = group
         if group and members[0].reports_incident:
             lowered = forget_severity(group, members, now, membership.deadlines)
             if lowered is not group:
@@ -347,6 +345,6 @@ def _record_group(
         notification_id=notification.id,
         notified_at=now,
         closed_at=closed_at,
-        severity=previous.severity if previous else None,
+        severity=previous.severity if previous else "info",
     )
     return remember(group, [member for member in members if member.is_listed], find_cause(members, state))

@@ -4,10 +4,11 @@ from dataclasses import replace
 import pytest
 from spanhouse_alerting.acknowledgement import Acknowledgement
 from spanhouse_alerting.alert import Alert
+from spanhouse_alerting.announcement import Announcement
 from spanhouse_alerting.incidents.incident import Cause, Incident
 from spanhouse_alerting.routing import dispatch as dispatch_module
 from spanhouse_alerting.routing.dispatch import RECORD_TYPES, dispatch, next_dispatch
-from spanhouse_alerting.routing.records import Announcement, NotificationGroup
+from spanhouse_alerting.routing.records import NotificationGroup
 from spanhouse_alerting.routing.tree import Node
 
 from tests.alerting.routing.timeline import Timeline
@@ -164,7 +165,11 @@ def test_title_and_cause_are_those_of_the_incident():
     cause = Cause(node="ledger", verdict="likely")
     keys = (first.key, second.key)
     timeline.state.apply(
-        [Incident(id="i1", title="ledger fails", severity="error", started_at=0, alerts=keys, cause=cause)]
+        [
+            Incident(
+                id="i1", title="ledger fails", severity="error", started_at=0, noticed_at=0, alerts=keys, cause=cause
+            )
+        ]
     )
     timeline.run("1m")
     assert {(item.title, item.cause) for item in timeline.sent} == {("ledger fails", cause.summary)}

@@ -6,11 +6,12 @@ from dataclasses import replace
 import pytest
 from spanhouse_alerting.acknowledgement import Acknowledgement
 from spanhouse_alerting.alert import Alert
+from spanhouse_alerting.announcement import Announcement
 from spanhouse_alerting.configuration import Configuration
 from spanhouse_alerting.delivery.targets import Targets
 from spanhouse_alerting.incidents.incident import Cause, Incident
 from spanhouse_alerting.receivers.stored_receiver import StoredReceiver
-from spanhouse_alerting.routing.records import Announcement, NotificationGroup
+from spanhouse_alerting.routing.records import NotificationGroup
 from spanhouse_alerting.stored_receivers import add_receivers
 
 from tests.alerting.routing.timeline import Timeline
@@ -34,7 +35,8 @@ class Outages(Timeline):
         return self.fire(name, incident, group="builtin;services", **labels)
 
     def describe(self, incident_id, **fields):
-        new = Incident(id=incident_id, title=f"title of {incident_id}", severity="warning", started_at=self.now)
+        times = {"started_at": self.now, "noticed_at": self.now}
+        new = Incident(id=incident_id, title=f"title of {incident_id}", severity="warning", **times)
         self.state.apply([replace(self.state[Incident].get(incident_id, new), **fields)])
 
     def move(self, alert, incident_id):
@@ -238,18 +240,6 @@ def test_merge_sends_nothing():
     assert timeline.run("2h") == []
     timeline.move(merged, "i3")
     assert sorted(timeline.run("1m")) == ["30s team changed +B"]
-
-
-def test_group_of_an_earlier_version_is_not_repeated():
-    timeline = Outages()
-    timeline.builtin("A", severity="error")
-    timeline.describe("i1", cause=likely("cart"))
-    timeline.run("10m")
-    (group,) = timeline.state[NotificationGroup].values()
-    timeline.state.apply([replace(group, severity=None, cause_node="", is_cause_firm=False)])
-    assert timeline.run("1h") == []
-    timeline.describe("i1", cause=likely("redis"))
-    assert timeline.run("1h") == ["0s team changed +A"]
 
 
 @pytest.mark.slow
