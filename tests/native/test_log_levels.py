@@ -7,8 +7,6 @@ from tests.support.logs import logs_request, record, store_logs
 
 pytestmark = pytest.mark.slow
 
-pytest.importorskip("spanhouse_native")
-
 
 def test_levels_are_found_in_headers_and_for_stack_traces(embedded):
     expected = {text: level for lines in (LINES, NATIVE_LINES) for level, texts in lines.items() for text in texts}

@@ -1,5 +1,6 @@
-"""Native blocks and materialized views store the same rows for log records, also for damaged and generated ones."""
+"""Log records are stored as recorded, also damaged and generated ones."""
 
+import copy
 import itertools
 import json
 import random
@@ -9,14 +10,15 @@ from collections import Counter
 from contextlib import suppress
 
 import pytest
+import spanhouse_native
 from google.protobuf.message import DecodeError
 from opentelemetry.proto.collector.logs.v1.logs_service_pb2 import ExportLogsServiceRequest
 from spanhouse_storage import LOGS
 from spanhouse_storage.cluster.placement import sharding_key
 from spanhouse_storage.frame import encode_frame
-from spanhouse_storage.migrations import known_migrations
 
 from tests.native.mutations import mutations
+from tests.native.records import DIRECTORY, NOW, assert_recorded, assert_same_rows, read_rows
 from tests.storage.level_examples import LINES
 from tests.storage.log_examples import (
     DERIVED_SEVERITY,
@@ -30,27 +32,36 @@ from tests.storage.log_examples import (
     STRUCTURED,
     TRACE_ID,
 )
-from tests.support.clock import NOW
-from tests.support.effort import IS_FUZZING, examples
+from tests.support import clock
 from tests.support.logs import logs_request, logs_segment, record
 from tests.support.spans import SECOND, key_values
 
 pytestmark = pytest.mark.slow
 
-spanhouse_native = pytest.importorskip("spanhouse_native")
-
 DAY = 86_400 * SECOND
-TABLES = [
-    "logs",
-    "log_counts_1m FINAL",
-    "log_resources FINAL",
-    "attribute_keys FINAL",
-    "(SELECT tenant, minute, arrived, sum(records) FROM log_arrivals GROUP BY ALL)",
-]
+TABLES = {
+    "logs": "(SELECT position, * EXCEPT position FROM logs)",
+    "log_counts_1m": "log_counts_1m FINAL",
+    "log_resources": "log_resources FINAL",
+    "attribute_keys": "attribute_keys FINAL",
+    "log_arrivals": "(SELECT tenant, minute, arrived, sum(records) FROM log_arrivals GROUP BY ALL)",
+}
 SHORT_EXAMPLES = [example for example, _ in EXAMPLES.values() if example.ByteSize() < 1000]
-# All words of the view, so that a key or level that only it knows makes the rows differ.
-VIEW = next(each.script for each in known_migrations() if each.name == "log_lines").partition("log_bodies_mv")[2]
-WORDS = sorted({*re.findall(r"'([\w.@]+)'", VIEW), *re.findall(r"[(|:]([A-Za-z]+)(?=[|)])", VIEW)})
+# The keys and levels that mean something in a line, and some other words.
+WORDS = """
+. 0 1 10 2 20 3 30 4 40 5 50 6 60 7 @l @level @m @message @mt @sp @t @tr @x ALERT B CRIT CRITICAL DBG DEBU DEBUG ERR
+ERRO ERROR Exception FATA FATAL FINE FINEST FTL INF INFO Information LEVEL Level LogLevel MESSAGE Message
+MessageTemplate NOTICE PANIC PRIORITY RenderedMessage SEVERE SUCCESS Severity SpanId String TRACE TraceId UTC VRB WARN
+WARNING WRN after alert array_value b body bool_value c container_id container_name crit critical d d1 d2 d3 d4 d5 dbg
+dbug debu debug double_value dpanic e earlier emerg emergency eror err err.stack erro error error.stack
+error.stack_trace event exc_info exception exception.stacktrace exception.type f fail false fata fatal field fine finer
+finest formattedMessage ftl http i id inf info information informational input int_value items j key keys kubernetes
+kvlist_value level level_name levelname list log log.level logLevel log_level loglevel logtag lvl m map mdc.spanId
+mdc.span_id mdc.traceId mdc.trace_id message msg n note notice nsbidakx null otelSpanID otelTraceID out pairs panic raw
+record.level.name record.message records s scopes service.name severe severity severity_text silly source_type span.id
+spanID spanId span_id stack stack_trace stacktrace stored stream string_value success text time token trace trace.id
+traceID traceId trace_id trce true unknown_service unlabelled v value verbose vrb w warn warning wrapper. wrn
+""".split()  # noqa: SIM905 - a list would take a line for each word
 TEXTS = [
     *(TRACE_ID, TRACE_ID.upper(), SPAN_ID, "0" * 32, "0" * 16, "g" * 16, "+" + SPAN_ID[1:], f"{SPAN_ID[1:]}\n"),
     *(f"trace_id={TRACE_ID}", f"traceID={'0' * 32}", f"spanId={SPAN_ID}", f"span__id={SPAN_ID}", "=", "_"),
@@ -99,27 +110,16 @@ STRINGS = [r'"\ud83d\ude00"', r'"\ud83d"', r'"\ude00"', r'"\ud83d\u0041"', r'"\u
 
 @pytest.fixture
 def generator():
-    return random.Random(None if IS_FUZZING else 0)
+    return random.Random(0)
 
 
-def assert_same_rows(store, tenant, other_tenant):
-    for table in TABLES:
-        sql = f"""
-            SELECT hex(formatRow('TSKV', *)) AS row
-            FROM (SELECT * EXCEPT (tenant, layout) FROM {table} WHERE tenant = {{tenant:String}})"""
-        rows, other_rows = (
-            Counter(bytes.fromhex(row["row"]) for row in store.rows(sql, {"tenant": each}))
-            for each in (tenant, other_tenant)
-        )
-        if rows != other_rows:
-            first, second = (
-                str(sorted(difference)[:1])[:3000] for difference in (rows - other_rows, other_rows - rows)
-            )
-            pytest.fail(f"{table} differs:\nonly in the first: {first}\nonly in the second: {second}")
+def read_tables(store, tenant):
+    query = "SELECT * EXCEPT (tenant, layout) FROM {} WHERE tenant = {{tenant:String}}"
+    return {table: read_rows(store, query.format(source), tenant) for table, source in TABLES.items()}
 
 
 def remove_clashing_attributes(request):
-    """Only the native module keeps a member whose key an attribute has. test_sent_lines.py covers this, and layouts."""
+    """The module keeps a member whose key an attribute has, which the records would lack. See test_sent_lines.py."""
     for item in records_of(request):
         if item.attributes:
             [blocks] = spanhouse_native.convert_logs(logs_segment([logs_request({"web": [item]})]))
@@ -131,43 +131,53 @@ def remove_clashing_attributes(request):
                 item.ClearField("attributes")
 
 
-def store_both_ways(store, directory, requests):
-    tenants = [secrets.token_hex(8), secrets.token_hex(8)]
-    for tenant, use_views in zip(tenants, (False, True), strict=True):
-        frames = (logs_segment([each], tenant=tenant, received_at=NOW + n * 10**6) for n, each in enumerate(requests))
-        (directory / tenant).write_bytes(b"".join(frames))
-        store.insert_segment(directory / tenant, tenant, LOGS, use_views=use_views)
-    return tenants
+def store_requests(store, directory, requests):
+    tenant = secrets.token_hex(8)
+    frames = (logs_segment([each], tenant=tenant, received_at=NOW + n * 10**6) for n, each in enumerate(requests))
+    (directory / tenant).write_bytes(b"".join(frames))
+    store.insert_segment(directory / tenant, tenant, LOGS)
+    return tenant
 
 
-def send_native_levels(store, tenants, requests):
-    """Give a severity to the records whose text has a level that only the native module finds. Return their number."""
-    sql = "SELECT severity, severity_text, level_key FROM logs WHERE tenant = {t:String} ORDER BY position"
+def send_found_levels(store, directory, requests, positions):
+    """Give some records the severity that the module finds in their text."""
+    sql = "SELECT severity FROM logs WHERE tenant = {t:String} ORDER BY position"
+    rows = store.rows(sql, {"t": store_requests(store, directory, requests)})
     records = [item for request in requests for item in records_of(request)]
-    count = 0
-    for item, native, view in zip(records, *(store.rows(sql, {"t": each}) for each in tenants), strict=True):
-        if native != view and native["severity"] and not native["level_key"] and not view["level_key"]:
-            item.severity_number = native["severity"]
-            count += 1
-    assert count < 0.05 * len(records)
-    return count
+    for position in positions:
+        assert rows[position]["severity"]
+        records[position].severity_number = rows[position]["severity"]
 
 
-def assert_both_ways_store_the_same(store, directory, *requests):
-    """Return how many records have each bit of `marks`."""
-    for request in requests:
-        remove_clashing_attributes(request)
-    tenants = store_both_ways(store, directory, requests)
-    if send_native_levels(store, tenants, requests):
-        tenants = store_both_ways(store, directory, requests)
-    assert_same_rows(store, *tenants)
-    rows = store.rows("SELECT bitmaskToArray(marks) AS bits FROM logs WHERE tenant = {t:String}", {"t": tenants[0]})
-    assert len(rows) == sum(len(records_of(each)) for each in requests)
-    return Counter(bit for row in rows for bit in row["bits"])
+@pytest.fixture
+def compare(embedded, tmp_path, record_name):
+    """Return a function that compares the rows of requests with the record, and counts each bit of their `marks`."""
+
+    def compare(*requests):
+        for request in requests:
+            remove_clashing_attributes(request)
+        # The module finds levels in more kinds of headers than the source of the records. This file has the positions.
+        if (path := DIRECTORY / f"{record_name}.levels.txt").exists():
+            send_found_levels(embedded, tmp_path, requests, map(int, path.read_text().split()))
+        tables = read_tables(embedded, store_requests(embedded, tmp_path, requests))
+        assert_recorded(record_name, tables, ["logs"])
+        assert len(tables["logs"]) == sum(len(records_of(each)) for each in requests)
+        return Counter(1 << bit for row in tables["logs"] for bit in range(8) if int(row["marks"]) >> bit & 1)
+
+    return compare
 
 
 def records_of(request):
     return [item for each in request.resource_logs for scope in each.scope_logs for item in scope.log_records]
+
+
+def at_fixed_time(example):
+    """Return a copy of an example whose times do not follow the calendar."""
+    result = copy.deepcopy(example)
+    for field in ("time_unix_nano", "observed_time_unix_nano"):
+        if abs(getattr(example, field) - clock.NOW) < 400 * DAY:
+            setattr(result, field, getattr(example, field) - clock.NOW + NOW)
+    return result
 
 
 def random_text(generator):
@@ -221,7 +231,7 @@ def random_record(generator):
     )
 
 
-def test_examples_and_limits(embedded, tmp_path):
+def test_examples_and_limits(compare):
     long_texts = ["x" * LIMIT, "x" * (LIMIT - 1) + "é", "x" * (LIMIT - 3) + "\ufffdx", "é " * 170 + "😀"]
     bodies = [
         *long_texts,
@@ -242,50 +252,48 @@ def test_examples_and_limits(embedded, tmp_path):
         *(f'{{"a":{"[" * depth}{inner}{"]" * depth}}}' for depth in (900, 1024, 50_000) for inner in ("", "1")),
         '{"a":1,"a":2,"msg":3,"msg":"x","msg":"y","level":"?","level":"info","stack":"\\n at /","stack":"\\n at ("}',
     ]
-    records = [*(example for example, _ in EXAMPLES.values()), *map(record, bodies)]
-    scoped = logs_request({"": SHORT_EXAMPLES[:2], "empty": []}, scope="library", version="2")
+    records = [*(at_fixed_time(example) for example, _ in EXAMPLES.values()), *map(record, bodies)]
+    scoped = logs_request({"": list(map(at_fixed_time, SHORT_EXAMPLES[:2])), "empty": []}, scope="library", version="2")
     scoped.resource_logs[0].scope_logs[0].scope.attributes.extend(key_values({f"key{n}": n for n in range(1025)}))
-    assert_both_ways_store_the_same(embedded, tmp_path, logs_request({}), logs_request({"web": records}), scoped)
+    compare(logs_request({}), logs_request({"web": records}), scoped)
 
 
-def test_every_key_and_level(embedded, tmp_path):
+def test_every_key_and_level(compare):
     values = ["text", "warn", TRACE_ID, SPAN_ID, JAVA_STACK]
     bodies = [{key: value} for key in WORDS for value in values] + [{"level": word} for word in WORDS] + WORDS
     keys = [word for word in WORDS if re.search("(?i)message|msg|@m|event", word)]
     bodies += [{first: "first", second: "second"} for first, second in itertools.permutations(keys, 2)]
-    assert_both_ways_store_the_same(embedded, tmp_path, logs_request({"web": list(map(record, bodies))}))
+    compare(logs_request({"web": list(map(record, bodies))}))
 
 
-def test_changed_lines(embedded, tmp_path, generator):
+def test_changed_lines(compare, generator):
     lines = [line for lines in LINES.values() for line in lines]
     bodies = lines.copy()
-    for _ in range(examples(12_000)):
+    for _ in range(12_000):
         first, second = generator.choices(lines, k=2)
         joint = generator.choice(["", "", " ", generator.choice(TEXTS)])
         bodies.append(first[: generator.randrange(len(first))] + joint + second[generator.randrange(len(second)) :])
-    marks = assert_both_ways_store_the_same(embedded, tmp_path, logs_request({"web": list(map(record, bodies))}))
+    marks = compare(logs_request({"web": list(map(record, bodies))}))
     assert 0.1 < marks[DERIVED_SEVERITY] / len(bodies) < 0.9
 
 
-def test_generated_records(embedded, tmp_path, generator):
-    requests = [
-        logs_request({f"service-{n % 3}": [random_record(generator) for _ in range(examples(1000))]}) for n in range(8)
-    ]
-    assert len(assert_both_ways_store_the_same(embedded, tmp_path, *requests)) == 7  # nothing is cut
+def test_generated_records(compare, generator):
+    requests = [logs_request({f"service-{n % 3}": [random_record(generator) for _ in range(1000)]}) for n in range(8)]
+    assert len(compare(*requests)) == 7  # nothing is cut
 
 
-def test_damaged_json(embedded, tmp_path, generator):
+def test_damaged_json(compare, generator):
     bodies = [
         form % value
         for value in NUMBERS + STRINGS
         for form in ('{"a":%s}', '{"a":{"b":{"c":%s}}}', '{"a":{"b":[ %s ]}}', "{%s:1}")
     ]
-    for _ in range(examples(12_000)):
+    for _ in range(12_000):
         body = generator.choice([generator.choice(bodies[:200]), json.dumps(random_members(generator))])
         start = generator.randrange(len(body) + 1)
         new = generator.choice([*'{}[],:"\\ \n\0-.e0u', "", "", "é"])
         bodies.append(body[:start] + new + body[start + generator.choice([0, 1, 1, 2, 1000]) :])
-    marks = assert_both_ways_store_the_same(embedded, tmp_path, logs_request({"web": list(map(record, bodies))}))
+    marks = compare(logs_request({"web": list(map(record, bodies))}))
     assert 0.1 < marks[STRUCTURED] / len(bodies) < 0.9
 
 
@@ -300,7 +308,7 @@ def test_shards_have_the_rows_of_their_key_and_together_all_rows(embedded, tmp_p
         for table, block in blocks:
             embedded.insert_block(table, block, f"logs of shard {number}", LOGS)
         assert sorted(row["n"] for row in embedded.rows(sql)) == list(range(number + 1))
-    assert_same_rows(embedded, "whole-logs", "sharded-logs")
+    assert_same_rows(read_tables(embedded, "whole-logs"), read_tables(embedded, "sharded-logs"))
 
 
 def test_check_accepts_only_what_protobuf_accepts_and_counts_alike():

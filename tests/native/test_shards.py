@@ -3,12 +3,12 @@
 import time
 
 import pytest
+import spanhouse_native
 from spanhouse_storage.frame import encode_frame
 
 from benchmarks.load.requests import Scenario
-from tests.native.trace_tables import assert_same_rows
-
-spanhouse_native = pytest.importorskip("spanhouse_native")
+from tests.native.records import assert_same_rows
+from tests.native.trace_tables import read_tables
 
 SHARDS = 5
 SHARD = f"jumpConsistentHash(cityHash64(trace_id), {SHARDS})"
@@ -27,7 +27,9 @@ def test_shards_have_whole_traces_and_together_all_rows(embedded, tmp_path):
         for table, block in blocks:
             embedded.insert_block(table, block, f"shard {number}")
         assert sorted(row["n"] for row in embedded.rows(sql)) == list(range(number + 1))
-    assert assert_same_rows(embedded, "whole", "sharded")["all_spans"] >= 500
+    tables = read_tables(embedded, "whole")
+    assert_same_rows(tables, read_tables(embedded, "sharded"))
+    assert len(tables["spans_v2"]) >= 500
 
 
 def test_there_must_be_a_shard():

@@ -1,22 +1,21 @@
-"""Native blocks and materialized views store the same rows for unusual spans."""
+"""Unusual spans are stored as recorded."""
 
 import itertools
 import math
 import random
 import struct
-import time
 
 import pytest
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 from opentelemetry.proto.common.v1.common_pb2 import AnyValue, ArrayValue, KeyValue
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
-from spanhouse_storage.span_columns import HTTP_STATUS_KEYS, RPC_STATUS_KEYS
 
 from tests.collector.fuzz.bodies import PROTOBUF_SEEDS
-from tests.native.trace_tables import assert_both_ways_store_the_same, without_copies
+from tests.native.records import NOW
+from tests.native.trace_tables import assert_stored_as_recorded, without_copies
+from tests.support import spans as support
 from tests.support.call_graphs import DIRECT_MESSAGE
-from tests.support.effort import IS_RELEASE
-from tests.support.spans import CLIENT, CONSUMER, INTERNAL, PRODUCER, SECOND, SERVER, key_values, request, span
+from tests.support.spans import CLIENT, CONSUMER, INTERNAL, PRODUCER, SECOND, SERVER, key_values, request
 
 pytestmark = pytest.mark.slow
 
@@ -97,23 +96,36 @@ CALL_ATTRIBUTES = {
 
 
 @pytest.fixture
-def compare(embedded, tmp_path):
-    """Return a function that compares both ways for requests, or for lists of spans."""
+def span():
+    """Return a function that creates spans with consecutive, readable ids."""
+    numbers = itertools.count()
 
-    def compare(*requests, received_at=None):
+    def span(name="operation", **fields):
+        number = next(numbers)
+        trace = {} if isinstance(fields.get("parent"), Span) else {"trace_id": b"trace-%010d" % number}
+        return support.span(name, **({"span_id": b"s%07d" % number} | trace | fields))
+
+    return span
+
+
+@pytest.fixture
+def compare(embedded, tmp_path, record_name):
+    """Return a function that compares the rows of requests, or of lists of spans, with the record of the test."""
+
+    def compare(*requests, shown=("spans_v2",)):
         messages = [request({"web": item}) if isinstance(item, list) else item for item in requests]
         bodies = [message.SerializeToString() for message in messages]
-        return assert_both_ways_store_the_same(embedded, tmp_path, bodies, received_at)
+        return assert_stored_as_recorded(embedded, tmp_path, record_name, bodies, shown)
 
     return compare
 
 
 def test_all_fields_and_types_of_values(compare):
     rows = compare(*map(ExportTraceServiceRequest.FromString, map(without_copies, PROTOBUF_SEEDS)))
-    assert (rows["all_spans"], rows["resources"], rows["attribute_keys"]) == (3, 3, 22)
+    assert (rows["spans_v2"], rows["resources"], rows["attribute_keys"]) == (3, 3, 22)
 
 
-def test_numbers_become_the_same_texts(compare):
+def test_numbers_become_texts(compare, span):
     generator = random.Random(1)
     powers = [10.0**exponent for exponent in range(-30, 30)]
     numbers = [
@@ -136,14 +148,13 @@ def test_numbers_become_the_same_texts(compare):
         *(generator.uniform(-10, 10) * generator.choice(powers) for _ in range(1000)),
         *(struct.unpack("d", generator.randbytes(8))[0] for _ in range(1000)),
     ]
-    assert compare([span(attributes={"n": number}) for number in numbers])["all_spans"] == len(numbers)
+    assert compare([span(attributes={"n": number}) for number in numbers])["spans_v2"] == len(numbers)
 
 
-def test_times_ids_and_codes_are_corrected_alike(compare):
-    now = time.time_ns()
-    starts = [0, 1, now - 30 * DAY - 1, now - 30 * DAY, now - DAY, now + HOUR, now + HOUR + 1, 2**63, 2**64 - 1]
+def test_times_ids_and_codes_are_corrected(compare, span):
+    starts = [0, 1, NOW - 30 * DAY - 1, NOW - 30 * DAY, NOW - DAY, NOW + HOUR, NOW + HOUR + 1, 2**63, 2**64 - 1]
     spans = [span(trace_id=b"t" * 16) for _ in range(len(starts) * 4)]
-    for item, (start, end) in zip(spans, itertools.product(starts, [0, now, now + 2**20, 2**64 - 1]), strict=True):
+    for item, (start, end) in zip(spans, itertools.product(starts, [0, NOW, NOW + 2**20, 2**64 - 1]), strict=True):
         item.start_time_unix_nano, item.end_time_unix_nano = start, end
     spans += [span(duration=duration) for power in range(50) for duration in (2**power - 1, 2**power, 2**power + 1)]
     for code in (-1, 0, 1, 2, 3, 5, 6, 258):
@@ -152,11 +163,11 @@ def test_times_ids_and_codes_are_corrected_alike(compare):
     ids = [b"", b"i", bytes(8), bytes(16), b"i" * 8, b"i" * 16, b"i" * 100]
     spans += [span(trace_id=trace_id, span_id=span_id) for trace_id, span_id in itertools.product(ids, ids)]
     spans += [span(parent=parent) for parent in ids]
-    spans += [span(span_id=b"i" * 8, parent=b"i" * 8, start=start) for start in (0, now)]
-    assert compare(spans, received_at=now)["rejects"] == len(ids) ** 2 - 1
+    spans += [span(span_id=b"i" * 8, parent=b"i" * 8, start=start) for start in (0, NOW)]
+    assert compare(spans)["rejects"] == len(ids) ** 2 - 1
 
 
-def test_trace_states_give_the_same_adjusted_counts(compare):
+def test_trace_states_give_adjusted_counts(compare, span):
     states = [
         *("ot=th:0", "ot=th:8", "ot=th:c;rv:1", "a=b, \tot=rv:1;th:e ,c=d", "ot=th:ffffffffffffff", "ot=th:8;th:c"),
         *(
@@ -177,21 +188,23 @@ def test_trace_states_give_the_same_adjusted_counts(compare):
     assert compare(spans)["red_1m"] == len(states)
 
 
-def test_status_codes_are_counted_alike(compare):
-    keys = (*HTTP_STATUS_KEYS, *RPC_STATUS_KEYS)
+def test_status_codes_are_counted(compare, span):
+    http_keys = ["http.response.status_code", "http.status_code"]
+    rpc_keys = ["rpc.response.status_code", "rpc.grpc.status_code", "rpc.status_code"]
     codes = ["", 200, 399, 400, "404", 404.0, 404.5, "+404", "0404", "4xx", "+40", 499, 500, 4040, *range(17)]
     codes += ["NOT_FOUND", "not_found", "Unauthenticated", "UNAVAILABLE", "05", "\u017f", True]
     choices = random.Random(1)
-    attributes = [{key: code} for key in keys for code in codes]
-    attributes += [{key: choices.choice(codes) for key in choices.sample(keys, 3)} for _ in range(300)]
+    attributes = [{key: code} for key in http_keys + rpc_keys for code in codes]
+    # Of several keys for RPCs, the module prefers the newest, and the records would have another.
+    attributes += [{key: choices.choice(codes) for key in (*http_keys, choices.choice(rpc_keys))} for _ in range(300)]
     spans = [span(str(number), kind=SERVER, attributes=own) for number, own in enumerate(attributes)]
     spans += [span("all", kind=kind, attributes=own) for kind in (SERVER, CLIENT) for own in attributes]
-    for item in spans:  # the views find no failures in attributes
+    for item in spans:  # the records have no failures that only attributes show
         item.status.code = item.status.STATUS_CODE_OK
-    assert compare(spans)["red_1m"] >= len(attributes) + 2
+    assert compare(spans, shown=["red_1m"])["red_1m"] >= len(attributes) + 2
 
 
-def test_long_values_and_lists_are_cut_alike(compare):
+def test_long_values_and_lists_are_cut(compare, span):
     texts = ["x" * (LIMIT - extra) + end for extra in range(5) for end in ("é", "€", "😀", "\ufffd", "\ufffdé", "")]
     values = [
         *(AnyValue(string_value=text) for text in texts),
@@ -211,10 +224,10 @@ def test_long_values_and_lists_are_cut_alike(compare):
     other = request({"": [span()]})
     other.resource_spans[0].scope_spans[0].scope.attributes.extend(many)
     other.resource_spans.add(scope_spans=other.resource_spans[0].scope_spans).resource.attributes.extend(many)
-    assert compare(spans, other)["all_spans"] == len(spans) + 2
+    assert compare(spans, other)["spans_v2"] == len(spans) + 2
 
 
-def test_columns_with_many_distinct_texts(compare):
+def test_columns_with_many_distinct_texts(compare, span):
     keys = [f"key{number}" for number in range(70_000)]
     spans = [
         span(str(first), attributes=dict.fromkeys(keys[first : first + 200], "")) for first in range(0, 70_000, 200)
@@ -222,21 +235,21 @@ def test_columns_with_many_distinct_texts(compare):
     assert compare(spans)["red_1m"] == 350
 
 
-def test_names_of_queues_and_hosts_are_normalized_alike(compare):
+def test_names_of_queues_and_hosts_are_normalized(compare, span):
     spans = [span(kind=PRODUCER, attributes={"messaging.destination.name": name}) for name in QUEUES if name]
     spans += [span(kind=CLIENT, attributes={"server.address": host}) for host in HOSTS]
-    assert compare(spans)["all_spans"] == len(spans)
+    assert compare(spans, shown=["call_spans"])["spans_v2"] == len(spans)
 
 
-@pytest.mark.parametrize("seed", range(3 if IS_RELEASE else 1))
-def test_spans_have_the_same_roles_in_calls(compare, seed):
-    generator = random.Random(seed)
+def test_spans_have_roles_in_calls(compare, span):
+    generator = random.Random(0)
     services = {"a": [], "b": []}
-    trace, start = [], time.time_ns()
+    trace, start = [], NOW
     for number in range(4000):
         kind = generator.choice([0, INTERNAL, SERVER, CLIENT, CLIENT, CLIENT, PRODUCER, CONSUMER])
         keys = generator.sample(sorted(CALL_ATTRIBUTES), generator.choice([1, 2, 4, 8]))
-        # In the views, only clients call databases and models, and no request begins at an INTERNAL child.
+        # The module also lets other spans than clients call databases and models, and requests begin at an INTERNAL
+        # child. The records would not.
         keys = [key for key in keys if kind > SERVER or not key.startswith(("db.", "gen_ai."))]
         parents = [other for other in trace if kind != SERVER or other.kind > INTERNAL or not other.parent_span_id]
         item = span(
@@ -247,7 +260,7 @@ def test_spans_have_the_same_roles_in_calls(compare, seed):
             error=generator.random() < 0.1,
         )
         if item.kind == PRODUCER:
-            # The views ignore the messaging attributes of a producer without a system or destination.
+            # Without a system or destination, the module infers the queue of a producer, which the records would lack.
             item.attributes.extend(key_values(DIRECT_MESSAGE))
             if any("temp" in key or "anonymous" in key for key in keys):
                 item.attributes.insert(0, *key_values({"messaging.system": "x"}))
@@ -257,22 +270,21 @@ def test_spans_have_the_same_roles_in_calls(compare, seed):
         trace = [*trace, item] if number % 6 else []
     message = request(services)
     message.resource_spans[0].scope_spans[0].scope.name = "opentelemetry.instrumentation.botocore"
-    assert compare(message)["call_spans"] > 4000
+    assert compare(message, shown=["call_spans"])["call_spans"] > 4000
 
 
-def test_long_spans_count_at_the_same_time(compare):
-    now = time.time_ns()
+def test_long_spans_count_at_their_end(compare, span):
     durations = [10 * SECOND, 10 * SECOND + 1, 3 * HOUR, 40 * DAY, 365 * DAY, 365 * DAY + 1]
-    ends = [now - 30 * DAY - 1, now - 30 * DAY, now - HOUR, now, now + SECOND, now + 2 * HOUR]
+    ends = [NOW - 30 * DAY - 1, NOW - 30 * DAY, NOW - HOUR, NOW, NOW + SECOND, NOW + 2 * HOUR]
     spans = []
     for duration, end in itertools.product(durations, ends):
         spans.append(parent := span(kind=CLIENT, start=end - duration, duration=duration))
         spans.append(child := span(kind=CONSUMER, parent=parent, start=end - duration, duration=duration))
         child.links.add(trace_id=b"t" * 16, span_id=b"s" * 8)
-    assert compare(spans, received_at=now)["long_spans"] >= 12
+    assert compare(spans)["long_spans"] >= 12
 
 
-def test_nested_servers_are_found_alike(compare):
+def test_nested_servers_are_found(compare, span):
     spans = []
     for depth in (0, 1, 15):
         spans.append(span(kind=SERVER))
@@ -282,4 +294,4 @@ def test_nested_servers_are_found_alike(compare):
     for length in (1, 2):  # parents in a cycle
         trace_id, ids = bytes([length]) * 16, [bytes([number + 1]) * 8 for number in range(length)]
         spans += [span(kind=SERVER, trace_id=trace_id, span_id=ids[n], parent=ids[n - 1]) for n in range(length)]
-    assert compare(spans)["all_spans"] == len(spans)
+    assert compare(spans)["spans_v2"] == len(spans)

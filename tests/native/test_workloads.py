@@ -1,20 +1,26 @@
-"""Native blocks and materialized views store the same rows for every workload of the benchmarks."""
+"""The workloads of the benchmarks are stored as recorded."""
 
+import numpy as np
 import pytest
 
 from benchmarks.load.requests import Scenario
+from benchmarks.load.templates import IdMask
 from benchmarks.workloads import WORKLOADS
-from tests.native.trace_tables import assert_both_ways_store_the_same, without_copies
+from benchmarks.workloads.workload import WINDOW
+from tests.native.records import NOW
+from tests.native.trace_tables import assert_stored_as_recorded, without_copies
 
 pytestmark = pytest.mark.slow
 
 SPANS = 1000
 
 
-@pytest.mark.parametrize("packaging", ["SDK", pytest.param("gateway", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("packaging", ["SDK", "gateway"])
 @pytest.mark.parametrize("workload", WORKLOADS)
-def test_both_ways_store_the_same_rows(embedded, tmp_path, workload, packaging):
-    requests = Scenario(workload, packaging).requests(cycle=SPANS, spans=SPANS)
-    rows = assert_both_ways_store_the_same(embedded, tmp_path, [without_copies(request.body) for request in requests])
-    assert rows["all_spans"] >= 0.9 * SPANS
+def test_rows(embedded, tmp_path, record_name, workload, packaging):
+    mask = IdMask.random(np.random.default_rng(1))
+    templates = Scenario(workload, packaging).templates(SPANS)
+    bodies = [without_copies(template.render(mask, NOW - WINDOW)) for template in templates]
+    rows = assert_stored_as_recorded(embedded, tmp_path, record_name, bodies, item_tables=())
+    assert rows["spans_v2"] >= 0.9 * SPANS
     assert all(rows[table] for table in ("call_spans", "trace_index", "red_1m", "red_1d", "resources"))
