@@ -47,17 +47,77 @@ def convert_traces(
     roles, weight_attribute: see `spanhouse_storage.config.SpanOverrides`.
     """
 
+_Attributes = tuple[list[tuple[str, str]], str]
+
 @final
-class MetricCounts:
-    points: int
-    invalid: int
+class SpanRow:
+    """A row of `spans_v2`, with hexadecimal ids. `spanhouse_query.traces.stored_spans` describes its tuples."""
+
+    size: int
+    """Of the span as protobuf, in bytes."""
+    trace_id: str
+    start: int
+    ts: int
+    marks: int
+    span_id: str
+    parent_span_id: str
+    service: str
+    name: str
+    kind: int
+    duration: int
+    status: int
+    status_message: str
+    resource_id: int
+    scope: tuple[str, str, _Attributes, str]
+    attributes: _Attributes
+    events: list[tuple[int, str, _Attributes, int]]
+    links: list[tuple[str, str, str, _Attributes, int, int]]
+    trace_state: str
+    flags: int
+    dropped_attributes: int
+    dropped_events: int
+    dropped_links: int
+    peer: str
+    request: str
+
+def read_spans(segment: bytes) -> tuple[list[tuple[int, str, _Attributes, int, str]], list[SpanRow]]:
+    """Return the resources and spans that `convert_traces` would store, in the order in which they were sent.
+
+    A resource has its id, service, attributes, the number of dropped attributes, and its schema URL.
+    """
+
+def has_request_failed(attributes: dict[str, str]) -> bool:
+    """Return whether a SERVER span without a status has failed if it has these attributes."""
+
+def name_code(http: str, rpc: str) -> str:
+    """Return an HTTP status from 400 on, or the name of an RPC's code other than `OK`, or else an empty text."""
+
+def is_rejection(code: str) -> bool:
+    """Return whether the code of HTTP or an RPC says that the request was wrong or not allowed."""
+
+def simplify_route(route: bytes) -> bytes | None:
+    """Return the template for a route that is a regular expression, such as `/orders/{id}`, or None for another."""
+
+def list_conventions() -> list[tuple[str, list[str]]]:
+    """Return the lists of native/src/conventions.rs with their names."""
+
+@final
+class ItemCounts:
+    items: int
+    """Points or log records."""
+    verdicts: bytes
+    """A number for each item, up to the last one that is not 0. Only those with 0 can be stored as they are."""
     messages: int
     """Protobuf messages of all types except attribute values."""
     values: int
-    """Attribute values, and the messages in them."""
+    """Bodies and attribute values, and the messages in them."""
 
-def check_metrics(body: bytes, valid_start: int, valid_end: int) -> MetricCounts:
-    """Validate an ExportMetricsServiceRequest. Points are invalid unless they are between the two unix nanoseconds."""
+def check_metrics(body: bytes, valid_start: int, valid_end: int) -> ItemCounts:
+    """Validate an ExportMetricsServiceRequest. Points are invalid unless they are between the two unix nanoseconds.
+
+    The verdicts are 1 for a metric without a name, 2 for the time, 3 for a missing value, 4 for the bounds of a
+    histogram, and 5 for its count.
+    """
 
 def convert_metrics(
     segment: bytes, full_metrics: list[tuple[str, str, list[str]]], known_series: bytes, inserter: str, shards: int = 1
@@ -71,20 +131,10 @@ def convert_metrics(
     more than 64 MiB.
     """
 
-@final
-class LogCounts:
-    records: int
-    too_old: int
-    without_time: int
-    messages: int
-    """Protobuf messages of all types except attribute values."""
-    values: int
-    """Bodies and attribute values, and the messages in them."""
+def check_logs(body: bytes, too_old_start: int, too_old_end: int) -> ItemCounts:
+    """Validate an ExportLogsServiceRequest. The time of a record is its own, or else the observed one.
 
-def check_logs(body: bytes, too_old_start: int, too_old_end: int) -> LogCounts:
-    """Validate an ExportLogsServiceRequest. Records between the two unix nanoseconds count as too old.
-
-    The time of a record is its own, or else the observed one. A record without either is never too old.
+    The verdict is 1 for a record between the two unix nanoseconds, and 2 for one without a time.
     """
 
 def convert_logs(segment: bytes, shards: int = 1) -> list[list[tuple[str, bytes]]]:

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from typing import Literal
 
 from spanhouse_query.interface.metric_sources import AGENT_JOB
+from spanhouse_storage.conventions import CPU_MODE
 
 type Meaning = Literal[
     "cpu_busy", "cpu_total", "memory_free", "memory_total", "disk_free", "disk_total", "disk_read_only",
@@ -72,7 +73,7 @@ def _file_system(metric: str, states: str, suffix: str = "") -> Source:
 
 
 _IDLE = "idle|wait|iowait"
-_IS_BUSY = _Filter(("state", "cpu.mode", "system.cpu.state"), "!~", _IDLE)
+_IS_BUSY = _Filter(("state", *CPU_MODE), "!~", _IDLE)
 # Cached memory is available. macOS and BSD call it inactive.
 _AVAILABLE = "free|available|cached|buffered|buffers|inactive"
 _BSD_TYPES = "devfs|fdescfs|.*procfs|linsysfs"

@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from typing import Annotated, Literal, cast
 
 from pydantic import BeforeValidator, PlainSerializer
-from spanhouse_runtime.regex import compile_regex, matches_whole
-from spanhouse_storage.regex_routes import simplify_request_name
+from spanhouse_runtime.regex import compile_regex, encode, matches_whole
+lazy from spanhouse_native import simplify_route
 
 from spanhouse_alerting.alert import Labels, RenamedLabels
 
@@ -47,11 +47,18 @@ class Matcher:
         if self.is_regex:
             return matches_whole(self.value, value) == self.is_equal
         # The regular expression of a route also names its request.
-        is_same = value == self.value or (self.name == "request" and value == simplify_request_name(self.value))
+        is_same = value == self.value or (self.name == "request" and value == _name_request(self.value))
         return is_same == self.is_equal
 
     def __str__(self) -> str:
         return f"{self.name if _NAME.fullmatch(self.name) else quote(self.name)}{self.operator}{quote(self.value)}"
+
+
+def _name_request(span_name: str) -> str:
+    """Return the name of the request that a span with a method and a route, such as `GET ^orders/$`, begins."""
+    method, _, route = span_name.partition(" ")
+    template = simplify_route(encode(route)) if method.isupper() else None
+    return span_name if template is None else f"{method} {template.decode(errors='replace')}"
 
 
 def matches(matchers: Iterable[Matcher], labels: Labels) -> bool:

@@ -16,6 +16,7 @@ from functools import partial
 from statistics import median
 from typing import Any
 
+import spanhouse_native
 from spanhouse_server.process_tuning import tune_allocator
 from spanhouse_storage import TRACES, EmbeddedConfig, Store, StoreConfig, migrate, native, open_store
 
@@ -61,7 +62,7 @@ def _measure_steps(store: Store, spans: int, inserts: int) -> dict[str, Any]:
 
     store.command("SYSTEM STOP MERGES")
     steps = {
-        "validation": measure(lambda _: [native.check_traces(request.body, range(0)) for request in requests]),
+        "validation": measure(lambda _: [spanhouse_native.check_traces(request.body, 0, 0) for request in requests]),
         "conversion to blocks": measure(lambda _: native.convert(TRACES, segment)),
     }
     for table, block in native.convert(TRACES, segment)[0]:

@@ -35,7 +35,6 @@ logger = logging.getLogger(__name__)
 
 # Larger bodies are validated in a thread, so that they do not block the event loop.
 _INLINE_BYTES = 1 << 18
-_INLINE_BYTES_WITH_RULES = 1 << 16
 _READ_TIMEOUT = 60
 
 
@@ -209,7 +208,7 @@ class Receiver:
         retention = getattr(self._retention, request.signal.retention_field)
         earliest = self._earliest_point(received_at // 10**6) if request.signal is METRICS else 0
         arrival = Arrival(received_at, max(received_at - retention * 10**9, earliest * 10**9))
-        if len(request.body) < (_INLINE_BYTES_WITH_RULES if self._privacy.is_slow else _INLINE_BYTES):
+        if len(request.body) < _INLINE_BYTES:
             return self._prepare(request, arrival)
         return await self.executor.run(request.tenant, len(request.body), self._prepare, request, arrival)
 

@@ -26,7 +26,7 @@ _LOCAL_HOST = re.compile(r"localhost\.?|127\.[\d.]+|::1?|0\.0\.0\.0|host\.(docke
 class ServiceAddress(NamedTuple):
     """A service answered calls of a client to an address.
 
-    address: the peer of the client spans, a host or a `service.peer.name`. day: days since 1970.
+    address: the peer of the client spans, a host or a `server.service.name`. day: days since 1970.
     is_messaging: whether the calls were messages.
     """
 

@@ -6,6 +6,7 @@ import numpy as np
 from numpy.typing import NDArray
 from spanhouse_storage.columns import Flags, Table
 
+from spanhouse_calls.groups import is_among
 from spanhouse_calls.spans import (
     DATABASE,
     MESSAGING,
@@ -239,12 +240,21 @@ def calls_to_peers(callers: CallSpans) -> Calls:
 
 
 def call_peers(callers: KeyIndex, has_callee: Flags) -> Flags:
-    """Return for each calling span whether it calls a queue, or a host or database for which no service answered.
+    """Return for each calling span whether it calls a queue or database, or a host for which no service answered.
 
+    A database that answers with a span of its own is called both as a database and as that service.
     has_callee: whether a called span is stored for each calling span.
     """
     spans = callers.spans
-    return np.asarray((spans.peer_type != NONE) & (spans.kind != Kind.CONSUMER) & (sends_to_queue(spans) | ~has_callee))
+    counts = sends_to_queue(spans) | (spans.peer_type == DATABASE) | ~has_callee
+    return np.asarray((spans.peer_type != NONE) & (spans.kind != Kind.CONSUMER) & counts)
+
+
+def answers_as_database(callers: CallSpans, pairs: Pairs) -> Flags:
+    """Return for each calling span whether it is the SERVER span of a database, which only describes its own work."""
+    callee = pairs.callee
+    is_answer = pairs.is_call & (callee.kind == Kind.SERVER) & callee.has(Trait.DATABASE)
+    return is_among(callers.key, callee.related[is_answer & (pairs.caller.peer_type == DATABASE)])
 
 
 def sends_to_queue(callers: CallSpans) -> Flags:

@@ -27,6 +27,7 @@ from spanhouse_calls.addresses import (
 from spanhouse_calls.calls import (
     FIRST_NAMES,
     Calls,
+    answers_as_database,
     call_peers,
     calls_between_queues,
     calls_to_peers,
@@ -273,6 +274,7 @@ class Matching:
             long_keys = np.append(long_keys, later_long_keys)
         later = await to_thread.run_sync(part.pairs_with_later, later_callees, self.lookback)
         to_peers = await self._callers_of_peers(reader, part, pairs, later)
+        to_peers = to_peers[~answers_as_database(to_peers, pairs)]
         calls, waiting = await to_thread.run_sync(self._recognize, reader, pairs, parents, later_callees, to_peers)
         if (one_in := reader.part.share.one_in) > 1:
             calls, waiting = calls.weighted(one_in), waiting * one_in

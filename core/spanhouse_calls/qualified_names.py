@@ -11,6 +11,8 @@ from spanhouse_storage.columns import Names
 
 BROKER_MARK = "\x1fbroker="
 """Precedes `system/cluster`. The cluster can be empty."""
+BROKER_NAMESPACE_MARK = "\x1f"
+"""Can follow the cluster, and precedes a part of the broker, such as a virtual host of RabbitMQ."""
 GUESSED_MARK = f"{BROKER_MARK}(guessed)/"
 """Ends the name of a queue that no attribute names."""
 OTHER_KEY_MARK = f"{BROKER_MARK}(other key)/"

@@ -1,6 +1,8 @@
 """Where the addresses of clients are stored. Alerting copies some of them to a metric, and deletions follow them."""
 
-ADDRESS_KEYS = ("client.address", "http.client_ip", "network.peer.address", "net.sock.peer.addr", "net.peer.ip")
+from spanhouse_storage.conventions import CLIENT_ADDRESS, PEER_ADDRESS
+
+ADDRESS_KEYS = (*CLIENT_ADDRESS, *PEER_ADDRESS)
 """The attributes of a SERVER span that name its client, the best one first."""
 
 FLOOD_METRIC = "traces_flood_share"

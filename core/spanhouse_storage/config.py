@@ -130,7 +130,7 @@ class ServerConfig:
 
 
 class SpanOverrides(NamedTuple):
-    """What the operator declares about received spans. It needs spanhouse-native.
+    """What the operator declares about received spans.
 
     roles: patterns for `service:name`, each with `request`, `stream` or `none`. The first one that matches counts.
     weight_attribute: the attribute of spans or resources that says how many spans a sampled one represents.

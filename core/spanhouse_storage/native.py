@@ -2,18 +2,16 @@
 
 from functools import cache
 from importlib.metadata import version
-from typing import TYPE_CHECKING, Any, NamedTuple, cast
+from typing import NamedTuple
 
 from clickhouse_connect.driver.client import Client
+lazy import spanhouse_native
 
 from spanhouse_storage.config import NO_OVERRIDES, SpanOverrides
 from spanhouse_storage.engine import TRACES, Signal
 from spanhouse_storage.errors import DataRefused, StoreError
 
-if TYPE_CHECKING:
-    from spanhouse_native import LogCounts, MetricCounts, NameBudgets, TraceCounts
-
-_SCHEMA = 42  # the latest migration that changed the blocks or the arguments
+_SCHEMA = 43  # the latest migration that changed the blocks or the arguments
 
 _FULL_METRICS = "SELECT tenant, metric, services FROM metric_limits FINAL WHERE is_full"
 # Each insert reads these. The hour does not end now, so that all series continue after an outage of the store.
@@ -53,45 +51,15 @@ def require_module() -> None:
 @cache
 def find_problem() -> str | None:
     try:
-        import spanhouse_native
+        module_version = spanhouse_native.VERSION
     except ImportError as error:
         return "is not installed" if isinstance(error, ModuleNotFoundError) else f"cannot be loaded ({error})"
     # Blocks of another version may not fit the tables.
-    if (expected := version("spanhouse")) != spanhouse_native.VERSION:
-        return f"has version {spanhouse_native.VERSION} instead of {expected}"
+    if (expected := version("spanhouse")) != module_version:
+        return f"has version {module_version} instead of {expected}"
     if getattr(spanhouse_native, "SCHEMA", None) != _SCHEMA:
         return "was built for another schema"
     return None
-
-
-def is_available() -> bool:
-    return find_problem() is None
-
-
-def check_traces(body: bytes, too_old: range) -> TraceCounts | None:
-    """Count the spans of an OTLP request. Return None if protobuf's parser has to decide whether it is valid."""
-    return cast("TraceCounts | None", _check("check_traces", body, too_old))
-
-
-def check_metrics(body: bytes, valid_times: range) -> MetricCounts | None:
-    """Count the points of an OTLP request. Return None if protobuf's parser has to decide whether it is valid."""
-    return cast("MetricCounts | None", _check("check_metrics", body, valid_times))
-
-
-def check_logs(body: bytes, too_old: range) -> LogCounts | None:
-    """Count the records of an OTLP request. Return None if protobuf's parser has to decide whether it is valid."""
-    return cast("LogCounts | None", _check("check_logs", body, too_old))
-
-
-def _check(function: str, body: bytes, times: range) -> Any:
-    if not is_available():
-        return None
-    import spanhouse_native
-
-    try:
-        return getattr(spanhouse_native, function)(body, max(0, times.start), max(0, times.stop))
-    except ValueError, RuntimeError:
-        return None
 
 
 def read_series_limits(client: Client, inserter: str) -> SeriesLimits:
@@ -101,9 +69,7 @@ def read_series_limits(client: Client, inserter: str) -> SeriesLimits:
 
 
 @cache
-def _name_budgets() -> NameBudgets:
-    import spanhouse_native
-
+def _name_budgets() -> spanhouse_native.NameBudgets:
     return spanhouse_native.NameBudgets()
 
 
@@ -115,8 +81,6 @@ def convert(
     overrides: SpanOverrides = NO_OVERRIDES,
 ) -> list[Blocks]:
     """Return the blocks of a WAL segment for each shard. limits: if the signal has them. Raises DataRefused."""
-    import spanhouse_native
-
     arguments = (shards, _name_budgets(), *overrides) if signal is TRACES else (*(limits or ()), shards)
     try:
         blocks: list[Blocks] = getattr(spanhouse_native, f"convert_{signal.name}")(segment, *arguments)

@@ -5,7 +5,7 @@ The functions return SQL. prefix: the alias of the table with a dot, such as `s.
 
 from collections.abc import Sequence
 
-from spanhouse_storage.regex_routes import is_regex_sql, readable_route_sql
+from spanhouse_storage.conventions import ENVIRONMENT
 
 LONG_DURATIONS = range(10 * 10**9 + 1, 365 * 86_400 * 10**9 + 1)
 """Durations in nanoseconds with which a span counts at its end. Longer ones come from a wrong clock."""
@@ -41,11 +41,6 @@ _DRIVER_STEP = (
     "(?i:(sql|db|jdbc|redis|pdo|pdostatement)[.:]+((conn|connection|stmt|result)[.])?"
     "(connect|dial|reset_session|prepare|close|rows([._][a-z]+)?|fetchall|last_insert_id))"
 )
-
-
-def counted_time(start: int, end: int, arrival: int) -> int:
-    """Return the time at which a span counts, if its clock is trusted. All times are unix nanoseconds."""
-    return max(start, min(end, arrival)) if end - start in LONG_DURATIONS else start
 
 
 def start_ns(prefix: str = "") -> str:
@@ -98,8 +93,8 @@ LONGEST_DURATION = 30 * 86_400 * 10**9
 """Longer durations count as this long, so that a span with a wrong end does not outweigh all others."""
 LIMITED_DURATION = f"least(duration, {LONGEST_DURATION})"
 
-HTTP_STATUS_KEYS = ("http.response.status_code", "http.status_code")
-RPC_STATUS_KEYS = ("rpc.response.status_code", "rpc.grpc.status_code", "rpc.status_code")
+REQUEST_NAME = "if(request = '', name, request)"
+"""The name of the request that a span begins, or else its own."""
 
 
 def first_attribute(keys: Sequence[str]) -> str:
@@ -108,34 +103,5 @@ def first_attribute(keys: Sequence[str]) -> str:
     return "multiIf(" + "".join(f"{value} != '', {value}, " for value in others) + f"{last})"
 
 
-ENVIRONMENT_KEYS = ("deployment.environment.name", "deployment.environment")
-ENVIRONMENT_SQL = first_attribute(ENVIRONMENT_KEYS)
+ENVIRONMENT_SQL = first_attribute(ENVIRONMENT)
 """The environment of a row in `resources`."""
-
-_ROUTE, _OPERATION_TYPE = "attributes['http.route']", "lower(attributes['graphql.operation.type'])"
-_OPERATION = f"trimBoth(concat({_OPERATION_TYPE}, ' ', attributes['graphql.operation.name']))"
-_METHOD = "extract(name::String, '^(?:HTTP )?([A-Z]+)')"
-REQUEST_NAME = f"""multiIf(
-    kind IN ('client', 'producer'), '',
-    {_OPERATION} != '', {_OPERATION},
-    startsWith(name, 'GraphQL Query'), name::String,
-    kind = 'server' AND NOT {IS_NESTED_SERVER} AND (NOT endsWith(name, {_ROUTE}) OR {is_regex_sql(_ROUTE)})
-        AND (match(name, '^(HTTP )?[A-Z]+$') OR match(name, '^(HTTP )?[A-Z]+ /') AND NOT endsWith({_ROUTE}, '*')
-            OR name = concat({_METHOD}, ' ', {_ROUTE})),
-        concat({_METHOD}, ' ', {readable_route_sql(_ROUTE)}),
-    '')"""
-"""The name that a span gives to its request, or nothing. Only rollups store it (native/src/traces/requests.rs)."""
-
-_HTTP = first_attribute(HTTP_STATUS_KEYS)
-_RPC = first_attribute(RPC_STATUS_KEYS)
-CLIENT_ERROR = f"""multiIf(
-    kind != 'server', 0,
-    length({_HTTP}) = 3 AND toUInt16OrZero({_HTTP}) BETWEEN 400 AND 499, toUInt16OrZero({_HTTP}),
-    transform(
-        upper({_RPC}),
-        ['3', 'INVALID_ARGUMENT', '5', 'NOT_FOUND', '6', 'ALREADY_EXISTS', '7', 'PERMISSION_DENIED', '8',
-            'RESOURCE_EXHAUSTED', '9', 'FAILED_PRECONDITION', '10', 'ABORTED', '11', 'OUT_OF_RANGE', '16',
-            'UNAUTHENTICATED'],
-        [400, 400, 404, 404, 409, 409, 403, 403, 429, 429, 400, 400, 409, 409, 400, 400, 401, 401],
-        0))::UInt16"""
-"""The key under which a span counts in the column `client_errors`, or 0 (schema/traces.sql)."""

@@ -110,7 +110,7 @@ impl<'a> Value<'a> {
 pub fn cut_text(text: &[u8]) -> &[u8] {
     let is_continuation = |index: &usize| text[*index] & 0xC0 == 0x80;
     match (0..=MAX_VALUE_BYTES).rev().find(|index| !is_continuation(index)) {
-        // The views cannot tell a replacement character that was sent from one that their cut creates.
+        // A replacement character at the limit may be what is left of a cut character.
         Some(MAX_VALUE_BYTES) => {
             text[..MAX_VALUE_BYTES].strip_suffix("\u{FFFD}".as_bytes()).unwrap_or(&text[..MAX_VALUE_BYTES])
         }
@@ -216,6 +216,13 @@ impl<'a> Attributes<'a> {
     fn text(&self, key: &[u8]) -> Option<Cow<'a, [u8]>> {
         let attribute = self.stored().iter().find(|attribute| is_equal(attribute.key, key))?;
         Some(attribute.value.text()).filter(|text| !text.is_empty())
+    }
+}
+
+impl<'a> FromIterator<Attribute<'a>> for Attributes<'a> {
+    fn from_iter<T: IntoIterator<Item = Attribute<'a>>>(items: T) -> Self {
+        let all = Vec::from_iter(items);
+        Self { key_lengths: all.iter().fold(0, |bits, item| bits | length_bit(item.key)), all, reported_dropped: 0 }
     }
 }
 

@@ -1,4 +1,4 @@
-//! Hash functions of ClickHouse, so that ids are the same as those that materialized views compute.
+//! Hash functions of ClickHouse, with which the ids in stored rows were made, and with which it chooses shards.
 
 use siphasher::sip::SipHasher24;
 

@@ -1,10 +1,9 @@
 //! The Python module `spanhouse_native`. spanhouse_native.pyi documents its functions.
-//!
-//! It creates the same rows as the materialized views in storage's schema. tests/native compares both.
 
 mod attribute_keys;
 mod attributes;
 mod block;
+mod conventions;
 mod error;
 mod frames;
 mod hash;
@@ -18,6 +17,7 @@ mod traces;
 mod validation;
 mod wire;
 
+use std::collections::HashMap;
 use std::io::Write;
 use std::num::NonZeroU32;
 use std::panic::{UnwindSafe, catch_unwind};
@@ -27,9 +27,11 @@ use pyo3::exceptions::{PyMemoryError, PyRuntimeError, PyValueError};
 use pyo3::prelude::*;
 use pyo3::types::PyBytes;
 
+use crate::attributes::{Attribute, Attributes, Value};
 use crate::block::Block;
 use crate::error::Error;
-use crate::validation::Validator;
+use crate::traces::{Kind, Outcome, Status};
+use crate::validation::{Validator, Verdicts};
 
 /// For a smaller request, getting the interpreter lock back can take longer than its validation.
 const MIN_BYTES_WITHOUT_LOCK: usize = 1 << 20;
@@ -52,7 +54,7 @@ fn check_traces(py: Python, body: &[u8], too_old_start: u64, too_old_end: u64) -
     run_check(py, body, || {
         let mut validator = Validator::default();
         let counts = traces::check(&mut validator, body, too_old_start..too_old_end)?;
-        let Validator { messages, values } = validator;
+        let Validator { messages, values, .. } = validator;
         Ok(TraceCounts {
             spans: counts.spans,
             invalid_ids: counts.invalid_ids,
@@ -99,22 +101,57 @@ fn convert_traces<'py>(
     shards.into_iter().map(|blocks| encode_blocks(py, blocks)).collect()
 }
 
+#[pyfunction]
+fn read_spans(py: Python, segment: &[u8]) -> PyResult<(Vec<traces::ResourceRow>, Vec<traces::SpanRow>)> {
+    py.detach(|| run(|| traces::read_rows(segment)))
+}
+
+#[pyfunction]
+fn has_request_failed(attributes: HashMap<String, String>) -> bool {
+    let items =
+        attributes.iter().map(|(key, text)| Attribute { key: key.as_bytes(), value: Value::String(text.as_bytes()) });
+    Outcome::of(Kind::Server, Status::Unset, &Attributes::from_iter(items)).has_failed
+}
+
+#[pyfunction]
+fn name_code<'a>(http: &'a str, rpc: &str) -> &'a str {
+    traces::name_code(http, rpc)
+}
+
+#[pyfunction]
+fn is_rejection(code: &str) -> bool {
+    traces::is_rejection(code.as_bytes())
+}
+
+#[pyfunction]
+fn simplify_route(route: &[u8]) -> Option<Vec<u8>> {
+    traces::simplify_regex(route)
+}
+
+#[pyfunction]
+fn list_conventions() -> Vec<(&'static str, &'static [&'static str])> {
+    conventions::ALL.to_vec()
+}
+
 #[pyclass(frozen, get_all, module = "spanhouse_native")]
-struct MetricCounts {
-    points: usize,
-    invalid: usize,
+struct ItemCounts {
+    items: usize,
+    verdicts: Vec<u8>,
     messages: usize,
     values: usize,
 }
 
-#[pyfunction]
-fn check_metrics(py: Python, body: &[u8], valid_start: u64, valid_end: u64) -> PyResult<MetricCounts> {
-    run_check(py, body, || {
+impl ItemCounts {
+    fn of(check: impl FnOnce(&mut Validator) -> error::Result<Verdicts>) -> error::Result<Self> {
         let mut validator = Validator::default();
-        let counts = metrics::check(&mut validator, body, valid_start..valid_end)?;
-        let Validator { messages, values } = validator;
-        Ok(MetricCounts { points: counts.points, invalid: counts.invalid, messages, values })
-    })
+        let Verdicts { items, numbers } = check(&mut validator)?;
+        Ok(Self { items, verdicts: numbers, messages: validator.messages, values: validator.values })
+    }
+}
+
+#[pyfunction]
+fn check_metrics(py: Python, body: &[u8], valid_start: u64, valid_end: u64) -> PyResult<ItemCounts> {
+    run_check(py, body, || ItemCounts::of(|validator| metrics::check(validator, body, valid_start..valid_end)))
 }
 
 #[pyfunction]
@@ -132,23 +169,9 @@ fn convert_metrics<'py>(
     shards.into_iter().map(|blocks| encode_blocks(py, blocks)).collect()
 }
 
-#[pyclass(frozen, get_all, module = "spanhouse_native")]
-struct LogCounts {
-    records: usize,
-    too_old: usize,
-    without_time: usize,
-    messages: usize,
-    values: usize,
-}
-
 #[pyfunction]
-fn check_logs(py: Python, body: &[u8], too_old_start: u64, too_old_end: u64) -> PyResult<LogCounts> {
-    run_check(py, body, || {
-        let mut validator = Validator::default();
-        let (records, too_old, without_time) = logs::check(&mut validator, body, too_old_start..too_old_end)?;
-        let Validator { messages, values } = validator;
-        Ok(LogCounts { records, too_old, without_time, messages, values })
-    })
+fn check_logs(py: Python, body: &[u8], too_old_start: u64, too_old_end: u64) -> PyResult<ItemCounts> {
+    run_check(py, body, || ItemCounts::of(|validator| logs::check(validator, body, too_old_start..too_old_end)))
 }
 
 #[pyfunction]
@@ -193,17 +216,17 @@ fn encode_blocks(py: Python<'_>, blocks: Vec<Block>) -> PyResult<Vec<(&'static s
 mod spanhouse_native {
     #[pymodule_export]
     use super::{
-        LogCounts, MetricCounts, NameBudgets, TraceCounts, check_logs, check_metrics, check_traces, convert_logs,
-        convert_metrics, convert_traces,
+        ItemCounts, NameBudgets, TraceCounts, check_logs, check_metrics, check_traces, convert_logs, convert_metrics,
+        convert_traces, has_request_failed, is_rejection, list_conventions, name_code, read_spans, simplify_route,
     };
 
     #[pymodule_export]
-    use super::privacy::PrivacyRewriter;
+    use super::{privacy::PrivacyRewriter, traces::SpanRow};
 
     #[pymodule_export]
     const VERSION: &str = env!("CARGO_PKG_VERSION");
 
     /// The latest migration that changed the blocks or the arguments.
     #[pymodule_export]
-    const SCHEMA: u32 = 42;
+    const SCHEMA: u32 = 43;
 }

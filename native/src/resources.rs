@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use crate::attributes::{Attributes, Value};
 use crate::block::{Block, MILLISECONDS, group_by};
+use crate::conventions::ENVIRONMENT;
 use crate::error::Result;
 use crate::frames::{Frame, MILLISECOND};
 use crate::hash::SipHash;
@@ -29,7 +30,7 @@ pub struct Resource<'a> {
     /// Serialized `ScopeSpans`, `ScopeMetrics` or `ScopeLogs` messages.
     pub scopes: Vec<&'a [u8]>,
     pub attributes: Attributes<'a>,
-    schema_url: &'a [u8],
+    pub schema_url: &'a [u8],
 }
 
 pub fn read_resources<'a>(frames: &[Frame<'a>]) -> Result<Vec<Resource<'a>>> {
@@ -57,8 +58,7 @@ fn read_resource<'a>(frame: Frame<'a>, message: &'a [u8]) -> Result<Resource<'a>
         }
     }
     let service = find_service(&attributes);
-    let environment =
-        attributes.first_text(&["deployment.environment.name", "deployment.environment"]).unwrap_or_default();
+    let environment = attributes.first_text(ENVIRONMENT).unwrap_or_default();
     Ok(Resource {
         frame,
         id: resource_id(&attributes, schema_url),
@@ -90,7 +90,7 @@ fn read_attributes<'a>(resource: &'a [u8], attributes: &mut Attributes<'a>) -> R
     Ok(())
 }
 
-/// Returns `sipHash64(keys, values, dropped_attributes_count, schema_url)`, as the view `resources_mv` does.
+/// Returns `sipHash64(keys, values, dropped_attributes_count, schema_url)`, which stored rows have as their id.
 fn resource_id(attributes: &Attributes, schema_url: &[u8]) -> u64 {
     let length = SipHash::array_length(attributes.all.len());
     let keys = attributes.all.iter().map(|attribute| SipHash::of(attribute.key));

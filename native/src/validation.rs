@@ -1,12 +1,13 @@
-//! Validation of the messages that all signals of OTLP share. What passes here also passes protobuf's parser.
+//! Validation of the messages that all signals of OTLP share. What passes here also passes protobuf's parser,
+//! and what that parser writes passes here.
 
 use crate::attributes::split_short_attribute;
 use crate::error::{Error, Result};
 use crate::short_texts::is_ascii;
 use crate::wire::{Reader, Wire};
 
-/// Protobuf's parser allows 100 levels of messages. Each level of values takes up to three, and others lead to them.
-const MAX_VALUE_DEPTH: u32 = 28;
+/// The levels of messages within a request that protobuf's parser allows.
+const MAX_DEPTH: u32 = 100;
 
 /// Validates a request and counts its messages, whose number determines the memory that storing it takes.
 #[derive(Default)]
@@ -15,6 +16,26 @@ pub struct Validator {
     pub messages: usize,
     /// Attribute values, and the messages in them.
     pub values: usize,
+    /// The level of the current message, apart from those within attributes.
+    depth: u32,
+}
+
+/// A number for each item of a request, up to the last one that is not stored as it is. 0 stands for a valid item.
+#[derive(Default)]
+pub struct Verdicts {
+    pub items: usize,
+    pub numbers: Vec<u8>,
+}
+
+impl Verdicts {
+    #[inline(always)]
+    pub fn push(&mut self, number: u8) {
+        if number != 0 {
+            self.numbers.resize(self.items, 0);
+            self.numbers.push(number);
+        }
+        self.items += 1;
+    }
 }
 
 impl Validator {
@@ -37,10 +58,12 @@ impl Validator {
         mut visit: impl FnMut(&mut Self, (u32, Wire<'a>)) -> Result<()>,
     ) -> Result<()> {
         self.messages += 1;
+        self.depth += 1;
         let mut reader = Reader::new(message);
         while let Some(field) = reader.field()? {
             visit(self, field)?;
         }
+        self.depth -= 1;
         Ok(())
     }
 
@@ -51,7 +74,11 @@ impl Validator {
             self.values += 1;
             return Ok(());
         }
-        self.key_value(message, 0)
+        self.key_value(message, self.depth + 1)
+    }
+
+    pub fn body(&mut self, message: &[u8]) -> Result<()> {
+        self.value(message, self.depth + 1)
     }
 
     fn resource_items(&mut self, message: &[u8], visit: &mut impl FnMut(&mut Self, &[u8]) -> Result<()>) -> Result<()> {
@@ -89,11 +116,11 @@ impl Validator {
 
     #[inline(always)]
     fn key_value(&mut self, message: &[u8], depth: u32) -> Result<()> {
-        let mut reader = Reader::new(message);
+        let mut reader = read_at(message, depth)?;
         while let Some(field) = reader.field()? {
             match field {
                 (1, Wire::Bytes(key)) => validate_text(key)?,
-                (2, Wire::Bytes(value)) => self.value(value, depth)?,
+                (2, Wire::Bytes(value)) => self.value(value, depth + 1)?,
                 _ => {}
             }
         }
@@ -101,9 +128,9 @@ impl Validator {
     }
 
     #[inline(always)]
-    pub fn value(&mut self, message: &[u8], depth: u32) -> Result<()> {
+    fn value(&mut self, message: &[u8], depth: u32) -> Result<()> {
         self.values += 1;
-        let mut reader = Reader::new(message);
+        let mut reader = read_at(message, depth)?;
         while let Some(field) = reader.field()? {
             match field {
                 (1, Wire::Bytes(text)) => validate_text(text)?,
@@ -116,23 +143,25 @@ impl Validator {
 
     #[inline(never)]
     fn nested_values(&mut self, message: &[u8], is_map: bool, depth: u32) -> Result<()> {
-        if depth > MAX_VALUE_DEPTH {
-            return Err(Error::Malformed("values are nested too deeply"));
-        }
         self.values += 1;
-        let mut reader = Reader::new(message);
+        let mut reader = read_at(message, depth)?;
         while let Some(field) = reader.field()? {
             match field {
                 (1, Wire::Bytes(entry)) if is_map => {
                     self.values += 1;
-                    self.key_value(entry, depth)?;
+                    self.key_value(entry, depth + 1)?;
                 }
-                (1, Wire::Bytes(element)) => self.value(element, depth)?,
+                (1, Wire::Bytes(element)) => self.value(element, depth + 1)?,
                 _ => {}
             }
         }
         Ok(())
     }
+}
+
+#[inline(always)]
+fn read_at(message: &[u8], depth: u32) -> Result<Reader<'_>> {
+    if depth > MAX_DEPTH { Err(Error::Malformed("values are nested too deeply")) } else { Ok(Reader::new(message)) }
 }
 
 #[inline(always)]

@@ -16,5 +16,6 @@ def embedded(open_shared_store):
 def record_name(request):
     """Return the name of the record of a test, and stop the clock from which its items get their times."""
     module = request.module.__name__.rpartition(".test_")[2]
+    test = re.sub(r"\W+", "-", request.node.name.removeprefix("test_")).strip("-")
     with using_clock(lambda: NOW):
-        yield f"{module}.{re.sub(r'\W+', '-', request.node.name.removeprefix('test_')).strip('-')}"
+        yield f"{module}.{test}"

@@ -119,7 +119,7 @@ def read_tables(store, tenant):
 
 
 def remove_clashing_attributes(request):
-    """The module keeps a member whose key an attribute has, which the records would lack. See test_sent_lines.py."""
+    """Avoid members with the key of an attribute. The module keeps them (test_sent_lines.py), unlike the records."""
     for item in records_of(request):
         if item.attributes:
             [blocks] = spanhouse_native.convert_logs(logs_segment([logs_request({"web": [item]})]))
@@ -325,8 +325,8 @@ def test_check_accepts_only_what_protobuf_accepts_and_counts_alike():
         if counts is not None:
             assert request is not None, body
             times = [each.time_unix_nano or each.observed_time_unix_nano for each in records_of(request)]
-            assert (counts.records, counts.too_old) == (len(times), sum(0 < each < 10 for each in times)), body
-            assert counts.without_time == times.count(0), body
+            verdicts = bytes(2 if each == 0 else each < 10 for each in times).rstrip(b"\0")
+            assert (counts.items, counts.verdicts) == (len(times), verdicts), body
         with suppress(ValueError):  # but no internal error
             spanhouse_native.convert_logs(encode_frame("tenant", NOW, body))
     assert outcomes[False, False] > 0

@@ -7,6 +7,7 @@ from collections import Counter
 from contextlib import suppress
 
 import pytest
+import spanhouse_native
 from google.protobuf.message import DecodeError
 from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportMetricsServiceRequest
 from opentelemetry.proto.common.v1.common_pb2 import KeyValue
@@ -20,8 +21,6 @@ from tests.native.metric_requests import complete_request
 from tests.native.mutations import mutations
 from tests.support.metrics import gauge, metrics_request, number
 from tests.support.spans import SECOND
-
-spanhouse_native = pytest.importorskip("spanhouse_native")
 
 NOW = 1_700_000_000 * SECOND
 
@@ -58,21 +57,29 @@ def create_seeds(*, has_attributes):
     return [request.SerializeToString() for request in requests]
 
 
-def test_check_accepts_only_valid_requests_and_counts_alike():
+def test_check_accepts_only_what_protobuf_accepts_and_all_that_it_writes():
     outcomes = Counter()
     for body in mutations(create_seeds(has_attributes=True)):
-        validation, request = METRICS.validate_natively(body, Arrival(NOW)), parse(body)
-        result = None if request is None else METRICS.validate(request, body, Arrival(NOW))
-        outcomes[validation is not None, None if result is None else not result.rejected] += 1
-        assert validation is None or validation.result == result, body
-    assert min(outcomes[False, None], outcomes[False, False]) > 0
+        result, request = None, parse(body)
+        with suppress(ValueError):
+            result = METRICS.validate(body, Arrival(NOW))
+        outcomes[result is not None, request is not None] += 1
+        if request is not None:
+            rewritten = METRICS.validate(canonicalize_request(METRICS, body), Arrival(NOW))
+            assert rewritten.items == sum(type(each).__name__.endswith("DataPoint") for each in messages_of(request))
+            assert result in (None, rewritten), body
+            if result is not None and result.rejected:
+                remainder = METRICS.validate(result.body, Arrival(NOW))
+                assert (remainder.items, remainder.rejected) == (result.items - result.rejected, 0), body
+    assert outcomes[True, False] == 0
+    assert outcomes[False, False] > 0
     assert outcomes[True, True] > 10 * outcomes[False, True]
 
 
 def test_check_counts_all_messages():
     request = complete_request(NOW)
-    validation = METRICS.validate_natively(request.SerializeToString(), Arrival(NOW))
-    assert (validation.result.items, validation.messages) == (8, len(list(messages_of(request))))
+    counts = METRICS.check(request.SerializeToString(), Arrival(NOW))
+    assert (counts.items, counts.messages) == (8, len(list(messages_of(request))))
 
 
 @pytest.mark.parametrize(
@@ -86,9 +93,9 @@ def test_check_counts_all_messages():
         (Arrival(NOW, retention_start=NOW + 1), False),
     ],
 )
-def test_check_leaves_points_with_invalid_times_to_python(arrival, is_valid):
+def test_points_with_invalid_times_are_rejected(arrival, is_valid):
     body = metrics_request({"web": [gauge("g", number(1, at=NOW))]}).SerializeToString()
-    assert (METRICS.validate_natively(body, arrival) is not None) == is_valid
+    assert METRICS.validate(body, arrival).rejected == (not is_valid)
 
 
 @pytest.mark.slow

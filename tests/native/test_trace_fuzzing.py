@@ -7,6 +7,7 @@ from collections import Counter
 from contextlib import suppress
 
 import pytest
+import spanhouse_native
 from google.protobuf.message import DecodeError
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 from opentelemetry.proto.common.v1.common_pb2 import AnyValue
@@ -18,8 +19,6 @@ from tests.collector.traces import canonicalize_traces
 from tests.native.mutations import mutations
 from tests.native.trace_tables import without_copies
 from tests.support.spans import SECOND, request, span
-
-spanhouse_native = pytest.importorskip("spanhouse_native")
 
 START = 1_700_000_000 * SECOND  # of the spans in the seeds
 ARRIVALS = (Arrival(START), Arrival(START + 2 * SECOND, retention_start=START + SECOND))
@@ -44,16 +43,34 @@ def is_parsed(body):
     return True
 
 
+def validate(body, arrival):
+    """Return the result for a request, or None if the module refuses it."""
+    with suppress(ValueError):
+        return TRACES.validate(body, arrival)
+    return None
+
+
+def is_stored(item, arrival):
+    start, end = item.start_time_unix_nano, item.end_time_unix_nano
+    is_long = 10 * SECOND < end - start <= 365 * 86_400 * SECOND
+    has_ids = len(item.trace_id) == 16 and len(item.span_id) == 8 and any(item.trace_id) and any(item.span_id)
+    return has_ids and (end if is_long else start) not in arrival.too_old
+
+
 @pytest.mark.slow
-def test_check_accepts_only_what_protobuf_accepts_and_counts_alike():
+def test_check_accepts_only_what_protobuf_accepts_and_all_that_it_writes():
     outcomes = Counter()
     for number, body in enumerate(mutations(PROTOBUF_SEEDS)):
         arrival = ARRIVALS[number % 2]
-        validation = TRACES.validate_natively(body, arrival)
-        outcomes[validation is not None, is_parsed(body)] += 1
-        if validation is not None:
-            assert is_parsed(body), body
-            assert validation.result == TRACES.validate(parse(body), body, arrival), body
+        result = validate(body, arrival)
+        outcomes[result is not None, is_parsed(body)] += 1
+        if is_parsed(body):
+            scopes = [scope for resource in parse(body).resource_spans for scope in resource.scope_spans]
+            are_stored = [is_stored(item, arrival) for scope in scopes for item in scope.spans]
+            rewritten = TRACES.validate(canonicalize_traces(body), arrival)
+            assert (rewritten.items, rewritten.rejected) == (len(are_stored), are_stored.count(False)), body
+            assert result in (None, rewritten), body
+    assert outcomes[True, False] == 0
     assert outcomes[False, False] > 0
     assert outcomes[True, True] > 20 * outcomes[False, True]
 
@@ -111,17 +128,26 @@ def test_damaged_segments_are_refused_or_converted():
     assert converted > 0
 
 
-@pytest.mark.parametrize("depth", [*range(24, 42), 60])
-def test_check_leaves_deeply_nested_values_to_protobuf(depth):
+@pytest.mark.parametrize("is_map", [False, True])
+@pytest.mark.parametrize("place", ["resource", "scope", "span", "event"])
+def test_check_allows_values_as_deep_as_protobuf_does(place, is_map):
     message = request({"web": [span(start=START)]})
-    value = message.resource_spans[0].scope_spans[0].spans[0].events.add().attributes.add().value
-    for _ in range(depth):
-        value = value.kvlist_value.values.add().value
-    value.int_value = 1
-    body = message.SerializeToString()
-    is_accepted = TRACES.validate_natively(body, ARRIVALS[0]) is not None
-    assert is_accepted == (depth <= 28)
-    assert is_parsed(body) or not is_accepted
+    resource = message.resource_spans[0]
+    scope = resource.scope_spans[0]
+    owners = {"resource": resource.resource, "scope": scope.scope, "span": scope.spans[0]}
+    value = (owners.get(place) or scope.spans[0].events.add()).attributes.add().value
+    results = set()
+    for _ in range(52):
+        nested = value.kvlist_value if is_map else value.array_value
+        nested.SetInParent()
+        bodies = [message.SerializeToString()]
+        value = nested.values.add().value if is_map else nested.values.add()
+        value.int_value = 1
+        bodies.append(message.SerializeToString())
+        results |= {(is_parsed(body), validate(body, ARRIVALS[0]) is not None) for body in bodies}
+        if (False, False) in results:
+            break
+    assert results == {(True, True), (False, False)}
 
 
 def test_small_request_with_huge_rows_is_refused():

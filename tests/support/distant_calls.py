@@ -5,7 +5,7 @@ import time
 from typing import NamedTuple
 
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
-from spanhouse_storage.span_columns import counted_time
+from spanhouse_storage.span_columns import LONG_DURATIONS
 
 from tests.support.spans import CLIENT, CONSUMER, INTERNAL, PRODUCER, SECOND, SERVER, frame, request, span
 
@@ -29,7 +29,8 @@ class Case(NamedTuple):
     def minute_of(self, item):
         """Return the minute in which a span counts, in unix seconds."""
         now = time.time_ns()
-        counted = counted_time(item.start_time_unix_nano, item.end_time_unix_nano, now)
+        start, end = item.start_time_unix_nano, item.end_time_unix_nano
+        counted = max(start, min(end, now)) if end - start in LONG_DURATIONS else start
         return counted // MINUTE * 60
 
     @property

@@ -82,17 +82,27 @@ class SimpleRule(Section):
         """PromQL for the values that are compared with the threshold."""
         if self.measure == "promql":
             return self.query
-        counter, histogram = _SPAN_METRICS if self.operation else _REQUEST_METRICS
-        total, errors = self._rate(counter), self._rate(counter, 'status_code="STATUS_CODE_ERROR"')
+        if not self.operation:
+            return self._measure(*_REQUEST_METRICS)
+        # In a service without spans of this name, it can be that of a request.
+        name = _quote(self.operation)
+        of_spans = self._measure(*_SPAN_METRICS, f"span_name={name}")
+        return f"({of_spans})\nor ({self._measure(*_REQUEST_METRICS, f'request={name}')})"
+
+    def _measure(self, counter: str, histogram: str, *matchers: str) -> str:
+        total, errors = (
+            self._rate(counter, *matchers),
+            self._rate(counter, *matchers, 'status_code="STATUS_CODE_ERROR"'),
+        )
         match self.measure:
             case "latency":
-                return f"histogram_quantile({self.percentile / 100:.10g}, {self._rate(histogram)})"
+                return f"histogram_quantile({self.percentile / 100:.10g}, {self._rate(histogram, *matchers)})"
             case "error_rate":
                 return f"({errors}\n  or 0 * {total})\n/ ({total} > 0)"
             case "errors":
                 return f"{errors}\nor 0 * {total}"
         # The series of a service ends with its requests, which is just what a lower limit has to notice.
-        return f"{total}\nor 0 * {self._rate(counter, window=DAY_MS)}" if "<" in self.operator else total
+        return f"{total}\nor 0 * {self._rate(counter, *matchers, window=DAY_MS)}" if "<" in self.operator else total
 
     @property
     def expr(self) -> str:
@@ -111,8 +121,8 @@ class SimpleRule(Section):
         return RuleGroup.model_validate({"name": self.name, "rules": [rule | {"annotations": self._annotations()}]})
 
     def _rate(self, metric: str, *matchers: str, window: int = 0) -> str:
-        names = {"service": self.service, "span_name": self.operation, "environment": self.environment}
-        selected = [f"{label}={json.dumps(name, ensure_ascii=False)}" for label, name in names.items() if name]
+        names = {"service": self.service, "environment": self.environment}
+        selected = [f"{label}={_quote(name)}" for label, name in names.items() if name]
         selector = ", ".join([*selected, *matchers])
         duration = format_duration_ms(window or self.window)
         labels = "service, environment" if self.environment else "service"
@@ -143,6 +153,10 @@ class SimpleRule(Section):
             return {"summary": f"{_literal(self.name)}: {value} is {_OPERATORS[self.operator]} {limit}{group}"}
         subject = self._describe("{{ $labels.service }}", _literal)
         return {"summary": f"{subject} is {value}, {_OPERATORS[self.operator]} {limit}"}
+
+
+def _quote(text: str) -> str:
+    return json.dumps(text, ensure_ascii=False)
 
 
 def receiver_label(receivers: Sequence[str]) -> dict[str, str]:

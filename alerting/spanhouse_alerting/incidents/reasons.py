@@ -34,7 +34,8 @@ from spanhouse_query.interface.tenant_data import (
 )
 from spanhouse_runtime.units import SECOND_NS
 from spanhouse_storage import StoreError
-from spanhouse_storage.span_columns import ENVIRONMENT_SQL, HTTP_STATUS_KEYS, IS_ERROR, RPC_STATUS_KEYS, first_attribute
+from spanhouse_storage.conventions import HTTP_STATUS, RPC_STATUS
+from spanhouse_storage.span_columns import ENVIRONMENT_SQL, IS_ERROR, first_attribute
 
 from spanhouse_alerting.incidents.call_errors import MANY_NODES, find_obstacle, is_caused_by_client
 from spanhouse_alerting.incidents.call_graph import Call, CallGraph, Reason
@@ -61,7 +62,7 @@ SELECT * FROM
 (
     SELECT toString(if(workload = '', service, workload)) AS client, toString(peer) AS address,
         peer_type = 'database' AS is_database, toUnixTimestamp64Nano(ts) AS at, {_REASON},
-        left({first_attribute(("db.response.status_code", *HTTP_STATUS_KEYS, *RPC_STATUS_KEYS))}, 20) AS code,
+        left({first_attribute(("db.response.status_code", *HTTP_STATUS, *RPC_STATUS))}, 20) AS code,
         upper(code) NOT IN ('', '0', '4', '14', 'DEADLINE_EXCEEDED', 'UNAVAILABLE') AS has_status
     FROM spans_v2 PREWHERE {SPANS_IN_RANGE} AND {IS_ERROR} AND peer != '' AND kind NOT IN ('server', 'consumer') AND %s
     LIMIT 10000

@@ -100,7 +100,10 @@ groups:
   # `instance` the series may lack. A minute excludes a shutdown.
   - alert: HostFileSystemReadOnly
     expr: |
-      group by (job, instance, host, host_name, device, system_device, mountpoint, system_filesystem_mountpoint) (
+      group by (
+        job, instance, host, host_name, device, system_device, system_device_name, mountpoint,
+        system_filesystem_mountpoint
+      ) (
         last_over_time(system_filesystem_became_read_only[15m]) == 1
         or system_filesystem_usage_bytes{mode="ro"}
           unless ignoring (mode) system_filesystem_usage_bytes{mode="rw"}
@@ -110,7 +113,7 @@ groups:
             or group without (instance) (last_over_time(ALERTS{alertname="HostFileSystemReadOnly"}[30m])))
         or system_filesystem_usage_bytes{system_filesystem_mode="ro"}
           unless ignoring (system_filesystem_mode) system_filesystem_usage_bytes{system_filesystem_mode="rw"}
-          and on (job, instance, host_name, system_device, system_filesystem_mountpoint) (
+          and on (job, instance, host_name, system_device, system_device_name, system_filesystem_mountpoint) (
             max_over_time(
               system_filesystem_usage_bytes{system_filesystem_mode="rw", system_filesystem_state="used"}[1d])
             or last_over_time(ALERTS{alertname="HostFileSystemReadOnly"}[30m])

@@ -17,8 +17,10 @@ from spanhouse_query.interface.metric_sources import HAS_POINTS, points_from
 from spanhouse_query.interface.series import METRIC_NAME, Steps
 from spanhouse_query.interface.tenant_data import RequestContext, TenantQueries
 from spanhouse_runtime.units import HOUR_MS, MINUTE_MS
+from spanhouse_storage.conventions import HTTP_STATUS, RPC_STATUS, RPC_SYSTEM
+lazy from spanhouse_native import has_request_failed
 
-from spanhouse_alerting.alert import Alert, Labels
+from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.evaluation.catalogue import read_series_version
 from spanhouse_alerting.evaluation.promql import evaluate_in_context
 from spanhouse_alerting.evaluation.recording import Sample, store_series
@@ -28,13 +30,8 @@ _SENDERS_SQL = f"""
 SELECT DISTINCT service::String AS name, metric, type = 'exponential_histogram' AS is_exponential
 FROM metric_series WHERE tenant = {{tenant:String}} AND metric IN {{metrics:Array(String)}} AND {HAS_POINTS}
 """
-_STATUS_LABELS = ("http.response.status_code", "http.status_code", "rpc.grpc.status_code", "rpc.response.status_code")
-_GROUPING = ", ".join(
-    f'"{name}"' for name in ("spanhouse_service", "spanhouse_environment", "error.type", *_STATUS_LABELS)
-)
-# The codes that OpenTelemetry counts as errors of a gRPC server, by number and by name.
-_GRPC_ERRORS = {"2", "4", "12", "13", "14", "15"}
-_GRPC_ERRORS |= {"UNKNOWN", "DEADLINE_EXCEEDED", "UNIMPLEMENTED", "INTERNAL", "UNAVAILABLE", "DATA_LOSS"}
+_OUTCOME_LABELS = ("error.type", *HTTP_STATUS, *RPC_STATUS, *RPC_SYSTEM)
+_GROUPING = ", ".join(f'"{name}"' for name in ("spanhouse_service", "spanhouse_environment", *_OUTCOME_LABELS))
 _MAX_NAMED_SERVICES = 200  # ClickHouse limits the size of a parameter
 _MIN_FAILURES = 10
 # The window is five minutes long, and a rise takes some more to show.
@@ -151,17 +148,8 @@ async def _count(
         if name in names or name.split("/")[-1] in names:
             own = counts[_Service(name, labels.get("spanhouse_environment", ""))]
             own.requests += requests
-            own.failures += requests if _has_failed(labels) else 0
+            own.failures += requests if has_request_failed(dict(labels)) else 0
     return dict(counts)
-
-
-def _has_failed(labels: Labels) -> bool:
-    """Judge as for spans: a rejected request is the fault of its client, even if it has an `error.type`."""
-    http_status, old_http_status, *rpc_statuses = (labels.get(name, "") for name in _STATUS_LABELS)
-    status_class = (http_status or old_http_status)[:1]
-    if status_class == "5" or not _GRPC_ERRORS.isdisjoint(rpc_statuses):
-        return True
-    return bool(labels.get("error.type")) and status_class != "4" and not any(rpc_statuses)
 
 
 def _match_any(names: Collection[str], prefix: str = "") -> str:

@@ -6,12 +6,12 @@ from functools import cache, lru_cache
 from google.protobuf.message import DecodeError
 from google.protobuf.wrappers_pb2 import BytesValue
 from opentelemetry.proto.common.v1.common_pb2 import KeyValue
+from spanhouse_storage.conventions import ENVIRONMENT
 
 from spanhouse_collector.admission.service_names import create_request_type
 from spanhouse_collector.errors import MalformedRequest, PayloadTooLarge
 from spanhouse_collector.validation.splitting import PART_BYTES, read_field
 
-_ENVIRONMENT = ("deployment.environment.name", "deployment.environment")
 _RESOURCE_TAG = 0x0A
 _MAX_FIELDS = 100_000
 _MAX_CACHED_BYTES = 4096
@@ -23,7 +23,7 @@ _Resource = type(create_request_type(merges_parts=True)().parts)
 @cache
 def spellings(attribute: str) -> tuple[str, ...]:
     """Return the keys that stand for an attribute, the preferred one first. Labels have underscores instead of dots."""
-    keys = _ENVIRONMENT if attribute in _ENVIRONMENT else (attribute,)
+    keys = ENVIRONMENT if attribute in ENVIRONMENT else (attribute,)
     return tuple(dict.fromkeys([*keys, *(key.replace(".", "_") for key in keys)]))
 
 

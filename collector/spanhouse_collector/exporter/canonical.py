@@ -1,7 +1,7 @@
 """Conversion of OTLP requests to the exact bytes that the protobuf library would write.
 
-ClickHouse's parser is stricter than protobuf. It refuses known fields with another wire type, which protobuf treats as
-unknown, and numbers with more bits than their field, which protobuf truncates. Converted requests have neither.
+spanhouse-native refuses some encodings that protobuf allows but no library writes, such as a value in several fields.
+Converted requests have none of them.
 """
 
 from google.protobuf.message import DecodeError
@@ -27,5 +27,5 @@ def canonicalize_frame(signal: OtlpSignal, data: memoryview, frame: Frame) -> by
     if body == original_body:
         return None
     # Without limits, because the request was accepted.
-    result = signal.validate(signal.request_type.FromString(body), body, Arrival(frame.received_at))
+    result = signal.validate(body, Arrival(frame.received_at))
     return encode_frame(frame.tenant, frame.received_at, body, items=result.items, rejected=result.rejected)

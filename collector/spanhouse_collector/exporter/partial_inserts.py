@@ -8,18 +8,14 @@ The column `arrived` identifies the segment of a row.
 from collections import defaultdict
 from collections.abc import Collection, Sequence
 
-from google.protobuf.message import DecodeError
-from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
-from opentelemetry.proto.trace.v1.trace_pb2 import Span
 from spanhouse_runtime.units import DAY_NS
 from spanhouse_storage import Store
 from spanhouse_storage.errors import ShardUnavailable
-from spanhouse_storage.frame import Frame
-from spanhouse_storage.span_columns import counted_time
+from spanhouse_storage.frame import Frame, encode_frame
+lazy from spanhouse_native import SpanRow, read_spans
 
-from spanhouse_collector.signals import OtlpSignal
-from spanhouse_collector.signals.signal import TRUSTED_FUTURE, TRUSTED_PAST
-from spanhouse_collector.signals.spans import has_valid_ids
+from spanhouse_collector.exporter.canonical import canonicalize_request
+from spanhouse_collector.signals import TRACES, OtlpSignal
 
 _MAX_FRAMES = 500
 
@@ -65,9 +61,8 @@ def are_spans_stored(store: Store, data: memoryview, frames: Sequence[Frame]) ->
     """
     days: defaultdict[int, dict[tuple[str, str, str], int]] = defaultdict(dict)
     for frame in frames[:: len(frames) // _MAX_FRAMES + 1]:
-        for span in _first_and_last_span(bytes(data[frame.body : frame.end])):
-            time = _stored_time(frame, span)
-            days[time // DAY_NS][frame.tenant, span.trace_id.hex(), span.span_id.hex()] = time
+        for span in _first_and_last_span(data, frame):
+            days[span.ts // DAY_NS][frame.tenant, span.trace_id, span.span_id] = span.ts
     if not days:
         return False
     times = max(days.values(), key=len)
@@ -103,24 +98,11 @@ def _is_true_anywhere(store: Store, sql: str, shards: Collection[int] | None, **
     return False
 
 
-def _first_and_last_span(body: bytes) -> list[Span]:
-    """Return the first and last span with valid ids of an OTLP request."""
+def _first_and_last_span(data: memoryview, frame: Frame) -> list[SpanRow]:
+    """Return the first and last valid span of a request, or none if it cannot be converted."""
+    body = canonicalize_request(TRACES, bytes(data[frame.body : frame.end]))
     try:
-        request = ExportTraceServiceRequest.FromString(body)
-    except DecodeError:
+        _, spans = read_spans(encode_frame(frame.tenant, frame.received_at, body))
+    except ValueError, MemoryError:
         return []
-    spans = [
-        span
-        for resource_spans in request.resource_spans
-        for scope_spans in resource_spans.scope_spans
-        for span in scope_spans.spans
-        if has_valid_ids(span)
-    ]
-    return [spans[0], spans[-1]] if spans else []
-
-
-def _stored_time(frame: Frame, span: Span) -> int:
-    """Return the time at which a span counts, or its arrival if that is implausible."""
-    time = counted_time(span.start_time_unix_nano, span.end_time_unix_nano, frame.received_at)
-    is_trusted = frame.received_at - TRUSTED_PAST <= time <= frame.received_at + TRUSTED_FUTURE
-    return time if is_trusted else frame.received_at
+    return spans[:1] + spans[-1:]

@@ -1,25 +1,23 @@
-"""Application of privacy rules to serialized requests, with spanhouse-native if it is installed."""
+"""Application of privacy rules to serialized requests, by spanhouse-native."""
 
-from contextlib import suppress
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from opentelemetry.proto.common.v1.common_pb2 import AnyValue, KeyValue
 from opentelemetry.proto.logs.v1.logs_pb2 import LogRecord
 from opentelemetry.proto.metrics.v1.metrics_pb2 import Metric
-from spanhouse_storage import native
+lazy from spanhouse_native import PrivacyRewriter
 
-from spanhouse_collector.privacy.geo import GeoFile, Locate
-from spanhouse_collector.privacy.messages import ITEM_ACTIONS, MessageCensor
+from spanhouse_collector.exporter.canonical import canonicalize_request
+from spanhouse_collector.privacy.geo import GeoFile
+from spanhouse_collector.privacy.messages import MessageCensor
 from spanhouse_collector.privacy.rules import Hits, Rules, Steps
 from spanhouse_collector.privacy.schema import list_fields
 from spanhouse_collector.privacy.series import merge_points
 from spanhouse_collector.privacy.suffix_key import SuffixKey
 from spanhouse_collector.signals import METRICS, OtlpSignal
 
-if TYPE_CHECKING:
-    from spanhouse_native import PrivacyRewriter
-
 _TYPE_INDEXES = {name: index for index, name in enumerate(list_fields())}
+_ITEM_ACTIONS = ("drop_spans", "drop_logs", "drop_metrics")
 
 type _Counters = dict[tuple[str, str], int]
 
@@ -42,17 +40,14 @@ class Rewriter:
         self._idle: list[tuple[PrivacyRewriter, _Counters]] = []  # each has a cache that only one thread can use
 
     def rewrite(self, signal: OtlpSignal, body: bytes) -> Rewritten:
-        locate = self._geo_file.locate if self._geo_file else None
-        if native.is_available():
-            # The module may be too old, or refuse an encoding that no library writes.
-            with suppress(ImportError, TypeError, ValueError):
-                return self._rewrite_natively(signal, body, locate)
-        censor = MessageCensor(self.rules, self._suffix_key.read(), locate)
-        request = signal.request_type.FromString(body)
-        censor.request(request)
-        return Rewritten(request.SerializeToString(), censor.hits, censor.has_fewer_items)
+        """Return a request after the rules. Raises ValueError if they cannot be applied, so that it is refused."""
+        try:
+            return self._rewrite(signal, body)
+        except ValueError:  # the module refuses some encodings that no library writes
+            return self._rewrite(signal, canonicalize_request(signal, body))
 
-    def _rewrite_natively(self, signal: OtlpSignal, body: bytes, locate: Locate | None) -> Rewritten:
+    def _rewrite(self, signal: OtlpSignal, body: bytes) -> Rewritten:
+        locate = self._geo_file.locate if self._geo_file else None
         key = self._suffix_key.read()
         request_type = _TYPE_INDEXES[signal.request_type.DESCRIPTOR.name]
         try:
@@ -66,8 +61,8 @@ class Rewriter:
             censor.hits.update({name: count for name, count in zip(counters, counts, strict=False) if count})
         finally:
             self._idle.append((rewriter, counters))
-        has_dropped = any(action in ITEM_ACTIONS.values() for _, action in censor.hits)
-        return Rewritten(body, censor.hits, censor.has_fewer_items or has_dropped)
+        has_dropped = any(action in _ITEM_ACTIONS for _, action in censor.hits)
+        return Rewritten(body, censor.hits, censor.has_merged_points or has_dropped)
 
 
 class _NativeCensor(MessageCensor):
@@ -76,10 +71,9 @@ class _NativeCensor(MessageCensor):
     def __init__(self, rules: Rules, suffix_key: bytes, counters: _Counters) -> None:
         super().__init__(rules, suffix_key)
         self._counters = counters
+        self.has_merged_points = False
 
     def create_rewriter(self) -> PrivacyRewriter:
-        from spanhouse_native import PrivacyRewriter
-
         types = []
         for name, fields in list_fields().items():
             descriptions = []
@@ -115,7 +109,7 @@ class _NativeCensor(MessageCensor):
 
     def merge_serialized(self, data: bytes) -> bytes:
         metric = Metric.FromString(data)
-        self.has_fewer_items |= merge_points(metric)
+        self.has_merged_points |= merge_points(metric)
         return metric.SerializeToString()
 
     def _describe(self, steps: Steps) -> list[tuple[str, int, int, bool]]:

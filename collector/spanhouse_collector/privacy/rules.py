@@ -19,7 +19,6 @@ import re
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from fnmatch import translate
 from functools import cached_property
 
 from spanhouse_collector.privacy import actions
@@ -54,16 +53,6 @@ class Rule:
         is_exact = self.action in ("keep", "truncate")  # more names would escape the later rules
         parts = (translate_name(text, is_exact=is_exact, is_preset=self.is_preset) for text in self.patterns)
         return re.compile("|".join(parts) or _MATCH_NOTHING)
-
-    @cached_property
-    def condition_expressions(self) -> dict[str, re.Pattern[str]]:
-        return {key: re.compile("|".join(map(_translate_value, values))) for key, values in self.conditions.items()}
-
-
-def _translate_value(value: str) -> str:
-    """Return the regular expression for the value of a condition, in which only `*` is a wildcard."""
-    escaped = re.sub(r"[?[]", r"[\g<0>]", value)  # in brackets, fnmatch takes `?` and `[` literally
-    return translate(escaped)
 
 
 type Steps = tuple[Rule, ...]

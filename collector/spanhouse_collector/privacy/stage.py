@@ -5,10 +5,8 @@ import re
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from spanhouse_storage import native
-
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
-from spanhouse_collector.signals import METRICS, Arrival, OtlpSignal, ValidationResult
+from spanhouse_collector.signals import METRICS, Arrival, OtlpSignal
 from spanhouse_collector.validation.request import ValidRequest
 
 if TYPE_CHECKING:
@@ -33,11 +31,6 @@ class PrivacyStage:
     def has_rules(self) -> bool:
         return self._policy is not None and self._policy.has_rules
 
-    @property
-    def is_slow(self) -> bool:
-        """Whether Python has to apply rules to each item of a request."""
-        return self.has_rules and not native.is_available()
-
     def apply(self, signal: OtlpSignal, tenant: str, request: ValidRequest, arrival: Arrival) -> ValidRequest:
         """Return a request after the rules. Items that they drop count neither as accepted nor as rejected."""
         rewriters = self._policy.rewriters(tenant, is_metrics=signal is METRICS) if self._policy else ()
@@ -51,7 +44,7 @@ class PrivacyStage:
                 if self._policy and hits and signal is METRICS and _SUFFIX.search(body):
                     self._report_key(self._policy.suffix_key.read())
                 if has_fewer_items:
-                    result = _count_items(signal, body, arrival)
+                    result = signal.validate(body, arrival)
             parts.append((body if result.items else b"", result))
         accepted = sum(result.items - result.rejected for _, result in parts)
         return ValidRequest(parts, replace(request.total, items=accepted + request.total.rejected))
@@ -74,8 +67,3 @@ class PrivacyStage:
             self._metrics.privacy_hits.labels(*(labels if labels in self._labels else ("other", "other", action))).inc(
                 count
             )
-
-
-def _count_items(signal: OtlpSignal, body: bytes, arrival: Arrival) -> ValidationResult:
-    validation = signal.validate_natively(body, arrival)
-    return validation.result if validation else signal.validate(signal.request_type.FromString(body), body, arrival)

@@ -3,7 +3,7 @@
 import reprlib
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, Protocol
 
 from google.protobuf.message import Message
 from spanhouse_storage.engine import Signal
@@ -23,7 +23,7 @@ class Arrival:
     @property
     def too_old(self) -> range:
         """The times that are plausible, but beyond the retention."""
-        return range(self.time - TRUSTED_PAST, self.retention_start)
+        return range(max(0, self.time - TRUSTED_PAST), max(0, self.retention_start))
 
 
 class Repairs:
@@ -75,13 +75,12 @@ class ValidationResult:
         return replace(self, repairs=self.repairs + repairs.count, message=message)
 
 
-class NativeValidation(NamedTuple):
-    """The result of spanhouse-native for a valid request.
+class Counts(Protocol):
+    """What spanhouse-native has found in a request.
 
     messages: number of protobuf messages except attribute values. values: number of these, and of the messages in them.
     """
 
-    result: ValidationResult
     messages: int
     values: int
 
@@ -110,8 +109,10 @@ class OtlpSignal:
     item_tags: tuple[frozenset[int], ...]  # protobuf tags of the fields that lead from a request to its items
     retention_field: str  # of `Retention`
     max_item_bytes: int
-    validate: Callable[[Any, bytes, Arrival], ValidationResult] = field(repr=False)  # gets the request parsed and raw
-    validate_natively: Callable[[bytes, Arrival], NativeValidation | None] = field(repr=False)  # None: use `validate`
+    # Lets spanhouse-native read a request. Raises ValueError unless that is encoded as protobuf's libraries do it.
+    check: Callable[[bytes, Arrival], Counts] = field(repr=False)
+    # Gets a request and the result of `check`, and changes the request if the store must not get all of it.
+    conclude: Callable[[bytes, Any, Arrival], ValidationResult] = field(repr=False)
     tables: SegmentTables | None  # None if queries count an item once that is stored twice
     segment_age_field: str = "segment_age"  # of `CollectorConfig`
     # Whether a request that equals an earlier one may have new items nevertheless, and is stored again.
@@ -125,6 +126,10 @@ class OtlpSignal:
     @property
     def http_path(self) -> str:
         return f"/v1/{self.name}"
+
+    def validate(self, body: bytes, arrival: Arrival) -> ValidationResult:
+        """Validate a request that is known to be protobuf and within the limits."""
+        return self.conclude(body, self.check(body, arrival), arrival)
 
     def create_response(self, result: ValidationResult) -> Message:
         """Return the OTLP response, with a "partial success" if items were rejected or values repaired."""

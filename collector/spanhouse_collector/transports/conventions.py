@@ -1,7 +1,8 @@
 """Attributes of OpenTelemetry for the messaging and database tags of Zipkin's and OpenTracing's instrumentations."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 
+from spanhouse_storage.conventions import DB_NAMESPACE, DB_QUERY, DB_SYSTEM, DESTINATION, MESSAGING_SYSTEM
 from spanhouse_storage.span_columns import STATEMENT_TAGS
 
 # Tags that name a queue or topic, the most exact first, with the messaging system that they imply.
@@ -24,13 +25,14 @@ _SQL_SYSTEMS = ("mysql", "mariadb", "postgresql", "sqlite", "clickhouse")
 
 def messaging_attributes(tags: Mapping[str, str], peer: str) -> dict[str, str]:
     """Return the attributes that a PRODUCER or CONSUMER span lacks. peer: the broker, which is the default queue."""
-    if "messaging.destination.name" in tags or "messaging.destination" in tags:
+    if _has_any(tags, DESTINATION):
         return {}
     tag = next((tag for tag in _DESTINATION_TAGS if tags.get(tag)), "")
-    if not tag and "messaging.system" in tags:
+    if not tag and _has_any(tags, MESSAGING_SYSTEM):
         return {}
     system, destination = _DESTINATION_TAGS.get(tag) or peer, tags[tag] if tag else peer
-    return _without_tags({"messaging.system": system, "messaging.destination.name": destination}, tags)
+    system = "" if _has_any(tags, MESSAGING_SYSTEM) else system
+    return _without_empty({"messaging.system": system, "messaging.destination.name": destination})
 
 
 def database_attributes(tags: Mapping[str, str], peer: str) -> dict[str, str]:
@@ -42,14 +44,20 @@ def database_attributes(tags: Mapping[str, str], peer: str) -> dict[str, str]:
     if system in ("sql", "other_sql"):
         system = next((name for name in _SQL_SYSTEMS if peer.lower().startswith(name)), "other_sql")
     attributes = {
-        "db.system.name": "" if "db.system" in tags else system,
-        "db.namespace": "" if "db.name" in tags else next((tags[key] for key in _NAMESPACE_TAGS if key in tags), ""),
-        "db.query.text": tags[tag] if tag and "db.statement" not in tags else "",
+        "db.system.name": "" if _has_any(tags, DB_SYSTEM) else system,
+        "db.namespace": ""
+        if _has_any(tags, DB_NAMESPACE)
+        else next((tags[key] for key in _NAMESPACE_TAGS if key in tags), ""),
+        "db.query.text": tags[tag] if tag and not _has_any(tags, DB_QUERY) else "",
     }
     if tag == "redis.args":  # the arguments lack the command, which is the name of the span
         del attributes["db.query.text"]
-    return _without_tags(attributes, tags)
+    return _without_empty(attributes)
 
 
-def _without_tags(attributes: Mapping[str, str], tags: Mapping[str, str]) -> dict[str, str]:
-    return {key: value for key, value in attributes.items() if value and key not in tags}
+def _has_any(tags: Mapping[str, str], keys: Iterable[str]) -> bool:
+    return any(key in tags for key in keys)
+
+
+def _without_empty(attributes: Mapping[str, str]) -> dict[str, str]:
+    return {key: value for key, value in attributes.items() if value}

@@ -2,18 +2,16 @@
 
 import time
 
-from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
-
 from spanhouse_collector.errors import MalformedRequest
+from spanhouse_collector.exporter.canonical import canonicalize_request
 from spanhouse_collector.signals import TRACES, Arrival, Repairs
-from spanhouse_collector.signals.spans import has_valid_ids
 from spanhouse_collector.transports.collector_files import is_packed, unpack, unwrap_tempo_trace
 from spanhouse_collector.transports.otlp_json import request_from_json
 from spanhouse_collector.validation.request import validate_request
 
 
-def read_trace_file(body: bytes, max_bytes: int, max_spans: int) -> tuple[ExportTraceServiceRequest, str]:
-    """Return the valid spans of a file, and a message about what was changed or left out. Raises RequestError."""
+def read_trace_file(body: bytes, max_bytes: int, max_spans: int) -> tuple[bytes, str]:
+    """Return a file as an OTLP request, and a message about what was changed or left out. Raises RequestError."""
     repairs = Repairs()
     if is_packed(body):
         body, _ = unpack(TRACES, body, max_bytes, repairs)
@@ -25,10 +23,5 @@ def read_trace_file(body: bytes, max_bytes: int, max_spans: int) -> tuple[Export
     parts, total = validate_request(TRACES, body, max_spans, Arrival(time.time_ns()))
     if total.rejected == total.items:
         raise MalformedRequest(total.message or "the body has no spans")
-    request = ExportTraceServiceRequest.FromString(b"".join([part for part, _ in parts]))
-    for resource in request.resource_spans if total.rejected else ():
-        for scope in resource.scope_spans:
-            spans = list(filter(has_valid_ids, scope.spans))
-            del scope.spans[:]
-            scope.spans.extend(spans)
+    request = b"".join([canonicalize_request(TRACES, part) for part, _ in parts])
     return request, total.with_repairs(repairs).message

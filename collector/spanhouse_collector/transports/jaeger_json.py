@@ -6,6 +6,8 @@ This is the reverse of the specification's "OpenTelemetry to Jaeger Transformati
 from collections.abc import Iterable, Iterator
 from typing import Any
 
+from spanhouse_storage.conventions import SCOPE_NAME, SCOPE_VERSION, SERVER_SERVICE, first_value
+
 from spanhouse_collector.signals import Repairs
 from spanhouse_collector.transports.conventions import database_attributes, messaging_attributes
 from spanhouse_collector.transports.json_parser import JsonObject
@@ -75,7 +77,7 @@ def _convert_process(process: JsonObject, spans: Iterable[JsonObject], repairs: 
 def _convert_span(span: JsonObject, repairs: Repairs) -> tuple[tuple[str, str], JsonObject]:
     """Return name and version of the scope of a span, and the span."""
     tags = objects(span.get("tags"), "tag", repairs)
-    scope = _pop(tags, "otel.scope.name", "otel.library.name"), _pop(tags, "otel.scope.version", "otel.library.version")
+    scope = _pop(tags, *SCOPE_NAME), _pop(tags, *SCOPE_VERSION)
     kind, state, status = _pop(tags, "span.kind", allowed=_KINDS), _pop(tags, "w3c.tracestate"), _pop_status(tags)
     tags += _conventional_tags(kind.lower(), tags)
     if warnings := span.get("warnings"):
@@ -151,7 +153,7 @@ def _conventional_tags(kind: str, tags: Iterable[JsonObject]) -> list[JsonObject
     if kind in ("producer", "consumer"):
         attributes = messaging_attributes(texts, "")
     elif kind == "client":
-        attributes = database_attributes(texts, texts.get("peer.service", ""))
+        attributes = database_attributes(texts, first_value(texts, SERVER_SERVICE))
     return [{"key": key, "value": value} for key, value in attributes.items()]
 
 

@@ -11,6 +11,7 @@ from opentelemetry.proto.resource.v1.resource_pb2 import Resource
 from opentelemetry.proto.trace.v1.trace_pb2 import ResourceSpans, ScopeSpans, Span, Status
 from spanhouse_runtime.units import MICROSECOND_NS
 from spanhouse_runtime.varint import encode_field
+from spanhouse_storage.conventions import ENVIRONMENT, SERVER_SERVICE, first_value
 
 from spanhouse_collector.transports.conventions import database_attributes, messaging_attributes
 from spanhouse_collector.transports.zipkin_span import ZipkinSpan
@@ -24,7 +25,7 @@ _KINDS = {
 }
 _STATUS_CODES = dict(Status.StatusCode.items())
 # Zipkin has no resource, so reporters put these into the tags of each span.
-_RESOURCE_TAGS = ("service.namespace", "service.version", "deployment.environment.name", "deployment.environment")
+_RESOURCE_TAGS = ("service.namespace", "service.version", *ENVIRONMENT)
 type ScopeKey = tuple[str, ...]
 """Name of the service, the values of `_RESOURCE_TAGS`, and name and version of the instrumentation scope."""
 
@@ -38,7 +39,7 @@ def convert_content(zipkin_span: ZipkinSpan) -> tuple[ScopeKey, bytes]:
         tags.pop("otel.scope.name", "") or tags.get("otel.library.name", ""),
         tags.pop("otel.scope.version", "") or tags.get("otel.library.version", ""),
     )
-    kind, peer = zipkin_span.kind, tags.get("peer.service") or zipkin_span.peer
+    kind, peer = zipkin_span.kind, first_value(tags, SERVER_SERVICE) or zipkin_span.peer
     if kind in ("PRODUCER", "CONSUMER"):
         tags |= messaging_attributes(tags, peer)
     elif kind == "CLIENT" or (kind is None and zipkin_span.timestamp and not zipkin_span.shared):

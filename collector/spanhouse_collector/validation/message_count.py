@@ -2,8 +2,8 @@
 
 An empty attribute takes two bytes in a body, but a hundred in memory and in ClickHouse: 10 MiB would become a gigabyte.
 
-To count messages without creating them, the body is parsed with a schema without repeated fields. The parser then
-merges all messages of a field into one, so the result is smaller by the tag and length of each merged message.
+spanhouse-native counts them. A body that it refuses is parsed with a schema without repeated fields, which creates few
+messages. The parser merges all of a field into one, so the result is smaller by the tag and length of each.
 """
 
 from functools import cache
@@ -14,7 +14,7 @@ from google.protobuf.message import DecodeError, Message
 
 from spanhouse_collector.errors import PayloadTooLarge
 from spanhouse_collector.signals import OtlpSignal
-from spanhouse_collector.signals.signal import NativeValidation
+from spanhouse_collector.signals.signal import Counts
 from spanhouse_collector.validation.schema_variants import create_variant
 from spanhouse_collector.validation.splitting import PART_BYTES
 
@@ -25,12 +25,12 @@ _MAX_VALUES = 2_000_000
 _HEADER_BYTES = 2
 
 
-def check_message_count(signal: OtlpSignal, part: bytes, counts: NativeValidation | None = None) -> None:
+def check_message_count(signal: OtlpSignal, part: bytes, counts: Counts | None = None) -> None:
     """Raise PayloadTooLarge if a request has far more attributes and other messages than usual for its size.
 
     part: a request, or a part of a large one that was split. A part above the usual size has a single span, metric or
     resource that cannot be split, so its attribute values are counted too.
-    counts: the numbers of messages, if spanhouse-native has counted them.
+    counts: the numbers of messages, unless spanhouse-native has refused the part.
     """
     if len(part) > signal.max_item_bytes:
         raise PayloadTooLarge(f"the request has a single item or resource of more than {signal.max_item_bytes} bytes")

@@ -1,7 +1,7 @@
 """Validation of the bodies of OTLP requests.
 
-spanhouse-native reads the whole body, a large one in parts. Where it is missing or refuses a part, protobuf's C parser
-decides. Requests that this parser refuses are repaired, if possible.
+spanhouse-native reads the whole body, a large one in parts. If it refuses a part, protobuf's library parses that,
+repairs it if necessary, and writes it again for a second attempt.
 """
 
 from dataclasses import replace
@@ -41,18 +41,25 @@ def validate_request(signal: OtlpSignal, body: bytes, max_items: int, arrival: A
 
 
 def _validate_part(signal: OtlpSignal, body: bytes, arrival: Arrival, repairs: Repairs) -> ValidationResult:
-    native_result = signal.validate_natively(body, arrival)
-    check_message_count(signal, body, native_result)
-    if native_result is not None:
-        return native_result.result
     try:
-        return signal.validate(signal.request_type.FromString(body), body, arrival)
-    except DecodeError:
-        pass
+        counts = signal.check(body, arrival)
+    except ValueError:
+        check_message_count(signal, body)
+        return _validate_rewritten(signal, body, arrival, repairs)
+    check_message_count(signal, body, counts)
+    return signal.conclude(body, counts, arrival)
+
+
+def _validate_rewritten(signal: OtlpSignal, body: bytes, arrival: Arrival, repairs: Repairs) -> ValidationResult:
     try:
-        repaired_body = repair_request(signal.request_type, body, repairs)
-        result = signal.validate(signal.request_type.FromString(repaired_body), repaired_body, arrival)
-    except DecodeError as error:
-        name = signal.request_type.DESCRIPTOR.name
-        raise MalformedRequest(f"the body is not a protobuf {name}: {error}") from error
-    return result if result.body is not None else replace(result, body=repaired_body)
+        try:
+            request = signal.request_type.FromString(body)
+        except DecodeError:
+            request = signal.request_type.FromString(repair_request(signal.request_type, body, repairs))
+        request.DiscardUnknownFields()
+        body = request.SerializeToString()
+        counts = signal.check(body, arrival)
+    except (DecodeError, ValueError) as error:
+        raise MalformedRequest(f"the body is not a protobuf {signal.request_type.DESCRIPTOR.name}: {error}") from error
+    result = signal.conclude(body, counts, arrival)
+    return result if result.body is not None else replace(result, body=body)

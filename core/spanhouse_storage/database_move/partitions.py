@@ -48,6 +48,16 @@ SELECT hash_of_all_files AS hash FROM system.parts
 WHERE database = {database:String} AND table = {table:String} AND partition_id = {partition:String}
     AND (active OR {with_merged:Bool})
 """
+_COMPUTED_COLUMNS = """
+SELECT name FROM system.columns
+WHERE database = {old:String} AND table = {table:String} AND default_kind = 'DEFAULT'
+    AND name IN (
+        SELECT name FROM system.columns WHERE database = {new:String} AND table = {table:String} AND default_kind = '')
+    AND name NOT IN (
+        SELECT column FROM system.parts_columns WHERE database = {old:String} AND table = {table:String} AND active
+        GROUP BY column HAVING count() = (
+            SELECT count() FROM system.parts WHERE database = {old:String} AND table = {table:String} AND active))
+"""
 _HAS_RETENTION = "SELECT 1 FROM leases WHERE name = 'retention' LIMIT 1"
 _TTL = re.compile(r" TTL (.*?)(?= SETTINGS )")
 _REPLICA = re.compile(r"(?<=MergeTree\()'[^']*', '[^']*'")
@@ -96,6 +106,7 @@ class TableMove:
     def link(self) -> None:
         """Give the old table's parts to the new table on this server, the newest partition first."""
         if partitions := self._partitions(self.table):
+            self._write_computed_columns()
             self._adopt_ttl()
             self._create_staging_table()
             records = self._records()
@@ -176,6 +187,12 @@ class TableMove:
         self._store.command(
             f"CREATE TABLE IF NOT EXISTS {self._staging} AS {self._target} ENGINE = {engine}, {no_merges}"
         )
+
+    def _write_computed_columns(self) -> None:
+        """Store the values that parts only get from a default of the old table, which the new one does not have."""
+        rows = self._store.rows(_COMPUTED_COLUMNS, {"old": self._old, "new": self._database, "table": self.table})
+        if changes := ", ".join(f"{identifier(row['name'])} = {identifier(row['name'])}" for row in rows):
+            self._store.command(f"ALTER TABLE {self.source} UPDATE {changes} WHERE true SETTINGS mutations_sync = 1")
 
     def _adopt_ttl(self) -> None:
         """Set the old retention if no collector has set one. Otherwise the first one would have all parts read."""

@@ -15,11 +15,12 @@ class _Names(NamedTuple):
     services: str = "[service]"
     service_name: str = "NULL"
     operation_name: str = "NULL"
+    request_name: str = "''"
     other_names: str = "[service]"
 
     @property
     def key(self) -> str:
-        return ", ".join(sql for sql in self if sql != "NULL")
+        return ", ".join(sql for sql in self if sql not in ("NULL", "''"))
 
 
 _CLIENT = "concat(client, workload_client)"
@@ -28,7 +29,10 @@ _EDGES = _Names(
     other_names=f"[{_CLIENT}, server, environment]",
 )
 _SPANS = _Names(
-    service_name="service", operation_name="operation", other_names="[service, environment, request, workload]"
+    service_name="service",
+    operation_name="operation",
+    request_name="request",
+    other_names="[service, environment, request, workload]",
 )
 _JOB = "substring(family, position(family, ':') + 1)"
 _NAMES = {

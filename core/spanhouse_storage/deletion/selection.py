@@ -13,7 +13,7 @@ NOTHING = "false"
 class Selection:
     """SQL conditions with the values of their placeholders. They can also use {tenant:String}.
 
-    names: for a row of a rollup with `service_name`, `operation_name` and `other_names`.
+    names: for a row of a rollup with `service_name`, `operation_name`, `request_name` and `other_names`.
     resources: for more resources to delete if no data uses them. quotes: for the text `quotes` of an alert or incident.
     addresses: for a series of `FLOOD_METRIC`, with the columns of `metric_series`.
     service: the one whose metrics and rollups are deleted. is_everything: whether the tenant loses all its data.

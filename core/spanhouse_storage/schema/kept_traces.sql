@@ -43,6 +43,8 @@ CREATE TABLE important_spans
     class Enum8('unknown' = 0, 'none' = 1, 'request' = 2, 'stream' = 3, 'library' = 4, 'sidecar' = 5),
     workload LowCardinality(String),
     entry_type Enum8('unknown' = 0, 'none' = 1, 'root' = 2, 'remote' = 3, 'local' = 4, 'step' = 5, 'nested' = 6, 'repeated' = 7),
+    client_error UInt16 CODEC(ZSTD(1)),
+    request LowCardinality(String),
     INDEX traces trace_id TYPE bloom_filter(0.0001) GRANULARITY 1
 )
 ENGINE = MergeTree

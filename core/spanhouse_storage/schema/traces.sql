@@ -15,6 +15,8 @@
 --   class            what kind of request it is, if its entry type counts: see native/src/traces/requests.rs
 --   workload         empty unless a sidecar has sent the span
 --   entry_type       how work enters the service here: see native/src/traces/entries.rs
+--   client_error     the status from 400 to 499 with which a SERVER span blames its client, or 0: see outcome.rs there
+--   request          the name of its request, or empty if it begins none or that has the name of the span
 -- No row has the class or entry type `unknown`. ClickHouse cannot remove a value from these types in the key of red_1m.
 CREATE TABLE spans_v2
 (
@@ -56,6 +58,8 @@ CREATE TABLE spans_v2
     class Enum8('unknown' = 0, 'none' = 1, 'request' = 2, 'stream' = 3, 'library' = 4, 'sidecar' = 5),
     workload LowCardinality(String),
     entry_type Enum8('unknown' = 0, 'none' = 1, 'root' = 2, 'remote' = 3, 'local' = 4, 'step' = 5, 'nested' = 6, 'repeated' = 7),
+    client_error UInt16 CODEC(ZSTD(1)),
+    request LowCardinality(String),
     INDEX segments arrived TYPE minmax GRANULARITY 1,
     INDEX attribute_values mapValues(attributes) TYPE bloom_filter(0.01) GRANULARITY 1
 )

@@ -32,7 +32,14 @@ _MEMORY_NS = 600_000_000_000  # after so long, the statements of a migration mak
 _STATEMENT_LENGTH = 500
 _LITERALS = re.compile(r"'[^']*'?|\d+")
 _DATABASE_KEYS = ("db.system.name", "db.system", "db.namespace", "db.name", "server.address", "server.port")
-_PROPAGATING_KEYS = ("http.request.method", "http.method", "rpc.system", "rpc.system.name", "messaging.system")
+_PROPAGATING_KEYS = (
+    "http.request.method",
+    "http.method",
+    "rpc.system",
+    "rpc.system.name",
+    "messaging.system",
+    "messaging.system.name",
+)
 _HAS_CHILD = "_spanhouse_has_child"
 
 _Kind = tuple[Any, ...]

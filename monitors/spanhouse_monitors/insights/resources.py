@@ -7,6 +7,7 @@ from typing import Literal
 from spanhouse_alerting.analysis.sizing import Method
 from spanhouse_alerting.host_metrics import Source, sources_of
 from spanhouse_runtime.type_aliases import literals
+from spanhouse_storage.conventions import DB_POOL
 
 from spanhouse_monitors.fleet.snapshot import CPU, DISK, MEMORY
 from spanhouse_monitors.insights.answers import Unit
@@ -108,9 +109,14 @@ RESOURCES = (
         "peak",
         "",
         used=("db.client.connection.count", "db.client.connections.usage", "db.sql.connection.open"),
-        limit=("db.client.connection.max", "db.client.connections.max", "db.sql.connection.max_open"),
+        limit=(
+            "db.client.connection.limit",
+            "db.client.connection.max",
+            "db.client.connections.max",
+            "db.sql.connection.max_open",
+        ),
         condition="NOT has(mapValues(labels), 'idle')",
-        part=("db.client.connection.pool.name", "pool.name"),
+        part=DB_POOL,
     ),
     Resource(
         "memory",

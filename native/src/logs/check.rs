@@ -1,14 +1,17 @@
-//! Validation of an `ExportLogsServiceRequest` in one pass, without allocating memory.
+//! Validation of an `ExportLogsServiceRequest` in one pass.
 
 use std::ops::Range;
 
 use crate::error::Result;
-use crate::validation::{Validator, validate_text};
+use crate::validation::{Validator, Verdicts, validate_text};
 use crate::wire::Wire;
 
-/// Returns the number of all records, of those whose time in unix nanoseconds is in `too_old`, and of those without one.
-pub fn check(validator: &mut Validator, body: &[u8], too_old: Range<u64>) -> Result<(usize, usize, usize)> {
-    let (mut records, mut old_records, mut without_time) = (0, 0, 0);
+const TOO_OLD: u8 = 1;
+const WITHOUT_TIME: u8 = 2;
+
+/// Judges the records of a request. `too_old` has the times of those that are not stored, in unix nanoseconds.
+pub fn check(validator: &mut Validator, body: &[u8], too_old: Range<u64>) -> Result<Verdicts> {
+    let mut verdicts = Verdicts::default();
     validator.request(body, |validator, record| {
         let (mut time, mut observed) = (0, 0);
         validator.message(record, |validator, field| {
@@ -17,16 +20,17 @@ pub fn check(validator: &mut Validator, body: &[u8], too_old: Range<u64>) -> Res
                 (1, Wire::Fixed64(value)) => time = value,
                 (11, Wire::Fixed64(value)) => observed = value,
                 (3 | 12, Wire::Bytes(text)) => validate_text(text)?,
-                (5, Wire::Bytes(body)) => validator.value(body, 0)?,
+                (5, Wire::Bytes(body)) => validator.body(body)?,
                 _ => {}
             }
             Ok(())
         })?;
-        let time = if time > 0 { time } else { observed };
-        records += 1;
-        old_records += usize::from(time > 0 && too_old.contains(&time));
-        without_time += usize::from(time == 0);
+        verdicts.push(match if time > 0 { time } else { observed } {
+            0 => WITHOUT_TIME,
+            time if too_old.contains(&time) => TOO_OLD,
+            _ => 0,
+        });
         Ok(())
     })?;
-    Ok((records, old_records, without_time))
+    Ok(verdicts)
 }

@@ -1,4 +1,4 @@
-//! Logs: validation of requests, and conversion of WAL segments to the rows that the views of 0030_log_lines.sql create.
+//! Logs: validation of requests, and conversion of WAL segments to rows.
 
 mod body;
 mod check;

@@ -1,4 +1,4 @@
-//! A log record with the values that are stored for it. docs/reference/reduced-mode.md says how the views differ.
+//! A log record with the values that are stored for it.
 
 use super::body::{Item, Text, add_flat, read_deepest};
 use super::layout::{Layout, Place, create_layout};

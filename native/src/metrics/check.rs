@@ -5,32 +5,26 @@ use std::ops::Range;
 use super::histograms::{ExponentialHistogram, Histogram};
 use super::metric::Kind;
 use super::numbers::Number;
-use super::point::{Point, Values};
+use super::point::{Fault, Point, Values};
 use super::summaries::Summary;
 use crate::error::{Error, Result};
-use crate::validation::{Validator, validate_text};
+use crate::validation::{Validator, Verdicts, validate_text};
 use crate::wire::Wire;
 
-#[derive(Clone, Copy, Default)]
-pub struct PointCounts {
-    pub points: usize,
-    pub invalid: usize,
+/// Judges the points of a request. `valid_times` has the times of those that are stored, in unix nanoseconds.
+pub fn check(validator: &mut Validator, body: &[u8], valid_times: Range<u64>) -> Result<Verdicts> {
+    let mut verdicts = Verdicts::default();
+    validator.request(body, |validator, metric| check_metric(validator, metric, &valid_times, &mut verdicts))?;
+    Ok(verdicts)
 }
 
-/// Validates a request. `valid_times` has the times of points that are stored, in unix nanoseconds.
-pub fn check(validator: &mut Validator, body: &[u8], valid_times: Range<u64>) -> Result<PointCounts> {
-    let mut total = PointCounts::default();
-    validator.request(body, |validator, metric| {
-        let counts = check_metric(validator, metric, &valid_times)?;
-        total.points += counts.points;
-        total.invalid += counts.invalid;
-        Ok(())
-    })?;
-    Ok(total)
-}
-
-fn check_metric(validator: &mut Validator, message: &[u8], valid_times: &Range<u64>) -> Result<PointCounts> {
-    let (mut has_name, mut counts) = (false, None);
+fn check_metric(
+    validator: &mut Validator,
+    message: &[u8],
+    valid_times: &Range<u64>,
+    verdicts: &mut Verdicts,
+) -> Result<()> {
+    let (mut has_name, mut has_points, first_point) = (false, false, verdicts.items);
     validator.message(message, |validator, field| match field {
         (1, Wire::Bytes(name)) => {
             has_name = !name.is_empty();
@@ -41,37 +35,41 @@ fn check_metric(validator: &mut Validator, message: &[u8], valid_times: &Range<u
         (number, Wire::Bytes(data)) => {
             let check_points = match Kind::of_field(number) {
                 None => return Ok(()),
-                Some(_) if counts.is_some() => return Err(Error::Malformed("a metric has several lists of points")),
+                Some(_) if has_points => return Err(Error::Malformed("a metric has several lists of points")),
                 Some(Kind::Gauge | Kind::Sum) => check_points::<Number>,
                 Some(Kind::Histogram) => check_points::<Histogram>,
                 Some(Kind::ExponentialHistogram) => check_points::<ExponentialHistogram>,
                 Some(Kind::Summary) => check_points::<Summary>,
             };
-            counts = Some(check_points(validator, data, valid_times)?);
-            Ok(())
+            has_points = true;
+            check_points(validator, data, valid_times, verdicts)
         }
         _ => Ok(()),
     })?;
-    let PointCounts { points, invalid } = counts.unwrap_or_default();
-    Ok(PointCounts { points, invalid: if has_name { invalid } else { points } })
+    if !has_name && verdicts.items > first_point {
+        verdicts.numbers.resize(verdicts.items, 0);
+        verdicts.numbers[first_point..].fill(Fault::NoName as u8);
+    }
+    Ok(())
 }
 
 fn check_points<'a, V: Values<'a>>(
     validator: &mut Validator,
     data: &'a [u8],
     valid_times: &Range<u64>,
-) -> Result<PointCounts> {
-    let mut counts = PointCounts::default();
+    verdicts: &mut Verdicts,
+) -> Result<()> {
     validator.message(data, |validator, field| {
         if let (1, Wire::Bytes(message)) = field {
-            let point = check_point::<V>(validator, message)?;
-            let is_valid = valid_times.contains(&point.time) && (point.is_stale() || point.values.is_valid());
-            counts.points += 1;
-            counts.invalid += usize::from(!is_valid);
+            let fault = match check_point::<V>(validator, message)? {
+                point if !valid_times.contains(&point.time) => Some(Fault::Time),
+                point if point.is_stale() => None,
+                point => point.values.find_fault(),
+            };
+            verdicts.push(fault.map_or(0, |fault| fault as u8));
         }
         Ok(())
-    })?;
-    Ok(counts)
+    })
 }
 
 fn check_point<'a, V: Values<'a>>(validator: &mut Validator, message: &'a [u8]) -> Result<Point<V>> {

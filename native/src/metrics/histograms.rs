@@ -1,7 +1,7 @@
 //! Points of histograms with explicit bounds, and of exponential histograms.
 
 use super::packed::{FixedList, VarintList};
-use super::point::{Row, Values};
+use super::point::{Fault, Row, Values};
 use crate::block::Block;
 use crate::error::Result;
 use crate::wire::{Reader, Wire};
@@ -15,8 +15,8 @@ struct Totals {
 }
 
 impl Totals {
-    fn has_count_of(&self, bucket_counts: impl Iterator<Item = u64>) -> bool {
-        bucket_counts.map(u128::from).sum::<u128>() == u128::from(self.count)
+    fn compare_count(&self, bucket_counts: impl Iterator<Item = u64>) -> Option<Fault> {
+        (bucket_counts.map(u128::from).sum::<u128>() != u128::from(self.count)).then_some(Fault::Count)
     }
 
     fn add_columns<'a>(block: &mut Block, rows: impl Iterator<Item = &'a Self> + Clone) {
@@ -53,14 +53,16 @@ impl<'a> Values<'a> for Histogram<'a> {
         Ok(())
     }
 
-    fn is_valid(&self) -> bool {
-        let bounds = self.bounds.iter().map(f64::from_bits);
+    fn find_fault(&self) -> Option<Fault> {
         // A histogram may have neither bounds nor buckets, only a count and a sum.
-        self.counts.len() + self.bounds.len() == 0
-            || self.counts.len() == self.bounds.len() + 1
-                && !bounds.clone().any(f64::is_nan)
-                && bounds.is_sorted_by(|lower, upper| lower < upper)
-                && self.totals.has_count_of(self.counts.iter())
+        if self.counts.len() + self.bounds.len() == 0 {
+            return None;
+        }
+        let bounds = self.bounds.iter().map(f64::from_bits);
+        let has_valid_bounds = self.counts.len() == self.bounds.len() + 1
+            && !bounds.clone().any(f64::is_nan)
+            && bounds.is_sorted_by(|lower, upper| lower < upper);
+        if has_valid_bounds { self.totals.compare_count(self.counts.iter()) } else { Some(Fault::Bounds) }
     }
 
     fn add_columns(block: &mut Block, rows: &[Row<'a, Self>]) {
@@ -110,9 +112,9 @@ impl<'a> Values<'a> for ExponentialHistogram<'a> {
         Ok(())
     }
 
-    fn is_valid(&self) -> bool {
+    fn find_fault(&self) -> Option<Fault> {
         let counts = self.positive.counts.iter().chain(self.negative.counts.iter());
-        self.totals.has_count_of(counts.chain([self.zero_count]))
+        self.totals.compare_count(counts.chain([self.zero_count]))
     }
 
     fn add_columns(block: &mut Block, rows: &[Row<'a, Self>]) {

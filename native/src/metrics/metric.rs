@@ -56,7 +56,7 @@ impl<'a> Metric<'a> {
         self.resource.frame.received_at
     }
 
-    /// Returns the id that the view `metrics_mv` computes, given the sum of the hashes of a point's attributes.
+    /// Returns the id of a series, given the sum of the hashes of a point's attributes.
     pub fn series_id(&self, attributes_hash: u64) -> u64 {
         self.identity.and(SipHash::of(&attributes_hash.to_le_bytes())).0
     }

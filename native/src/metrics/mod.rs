@@ -1,4 +1,4 @@
-//! Metrics: validation of requests, and conversion of WAL segments to the rows that the materialized views create.
+//! Metrics: validation of requests, and conversion of WAL segments to rows.
 
 mod check;
 mod histograms;

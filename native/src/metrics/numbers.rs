@@ -1,6 +1,6 @@
 //! Points of gauges and sums.
 
-use super::point::{Row, Values};
+use super::point::{Fault, Row, Values};
 use crate::block::Block;
 use crate::error::Result;
 use crate::wire::Wire;
@@ -45,8 +45,8 @@ impl<'a> Values<'a> for Number {
         Ok(())
     }
 
-    fn is_valid(&self) -> bool {
-        !matches!(self, Self::Missing)
+    fn find_fault(&self) -> Option<Fault> {
+        matches!(self, Self::Missing).then_some(Fault::NoValue)
     }
 
     fn add_columns(block: &mut Block, rows: &[Row<'a, Self>]) {

@@ -12,6 +12,16 @@ const EXEMPLARS: &str = "Array(Tuple(ts DateTime64(3, 'UTC'), value Float64, tra
     attributes Array(Tuple(key String, value String))))";
 const NO_RECORDED_VALUE: u32 = 1;
 
+/// Why a point is not stored. The collector's signals/points.py has a message for each.
+#[derive(Clone, Copy)]
+pub enum Fault {
+    NoName = 1,
+    Time,
+    NoValue,
+    Bounds,
+    Count,
+}
+
 /// The fields that only one kind of points has, and the numbers of the common fields in its message.
 pub trait Values<'a>: Default {
     const TABLE: &'static str;
@@ -23,8 +33,7 @@ pub trait Values<'a>: Default {
 
     fn read_field(&mut self, field: (u32, Wire<'a>)) -> Result<()>;
 
-    /// Applies the same rules as the collector's signals/points.py.
-    fn is_valid(&self) -> bool;
+    fn find_fault(&self) -> Option<Fault>;
 
     fn add_columns(block: &mut Block, rows: &[Row<'a, Self>]);
 }

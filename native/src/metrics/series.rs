@@ -13,7 +13,7 @@ use crate::error::{Error, Result};
 use crate::frames::{HOUR, MILLISECOND, SECOND, is_plausible};
 use crate::wire::{Reader, Wire};
 
-/// The views count the tag and length of an array or a map as part of its size.
+/// The tag and length of an array or a map count as part of its size.
 const MAX_NESTED_BYTES: usize = MAX_VALUE_BYTES - 4;
 
 /// A series, as the first request of a segment that has it describes it.

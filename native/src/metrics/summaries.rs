@@ -1,6 +1,6 @@
 //! Points of summaries.
 
-use super::point::{Row, Values};
+use super::point::{Fault, Row, Values};
 use crate::block::Block;
 use crate::error::Result;
 use crate::wire::{Reader, Wire};
@@ -30,8 +30,8 @@ impl<'a> Values<'a> for Summary {
         Ok(())
     }
 
-    fn is_valid(&self) -> bool {
-        true
+    fn find_fault(&self) -> Option<Fault> {
+        None
     }
 
     fn add_columns(block: &mut Block, rows: &[Row<'a, Self>]) {

@@ -6,9 +6,7 @@ use super::Rewrite;
 use super::actions::{Action, Steps, hash, is_impersonal, is_plain};
 use super::values::{only_scrubs, split_attribute};
 use crate::attributes::Value;
-
-const PEER_KEYS: [&[u8]; 5] =
-    [b"network.peer.address", b"net.sock.peer.addr", b"net.peer.ip", b"peer.ipv4", b"peer.ipv6"];
+use crate::conventions::PEER_ADDRESS;
 
 /// What attributes describe. The peer of a call is a server.
 #[derive(Clone, Copy, PartialEq)]
@@ -37,7 +35,7 @@ impl Rewrite<'_, '_> {
         if self.may_change_pairs(&steps, value)? {
             return self.ask_python_for_attribute(number, attribute, owner);
         }
-        let is_server = || owner == Owner::Call && matches!(value, Value::String(_)) && PEER_KEYS.contains(&key);
+        let is_server = || owner == Owner::Call && matches!(value, Value::String(_)) && is_peer_address(key);
         if self.is_unchanged(&steps, value)
             || steps[0].drops_by_preset() && (is_impersonal(value) || is_server())
             || matches!(value, Value::Map(_)) && self.is_untouched(key, &steps, value, false)?
@@ -89,4 +87,8 @@ impl Rewrite<'_, '_> {
 
 fn keeps_series_apart(steps: &Steps) -> bool {
     steps.iter().all(|step| step.is_preset || matches!(step.action, Action::Keep | Action::Scrub))
+}
+
+fn is_peer_address(key: &[u8]) -> bool {
+    PEER_ADDRESS.iter().chain(&["peer.ipv4", "peer.ipv6"]).any(|name| name.as_bytes() == key)
 }

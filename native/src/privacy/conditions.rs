@@ -2,7 +2,7 @@
 
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
-use regex::bytes::Regex;
+use regex::bytes::{Regex, RegexBuilder};
 
 use super::{ItemRuleDescription, MessageType, Rewrite, Role};
 use crate::attributes::{Attribute, Value};
@@ -50,7 +50,9 @@ impl ItemRule {
                 _ => Subject::Attribute(key.into_bytes()),
             };
             let translate = |value: &String| Vec::from_iter(value.split('*').map(regex::escape)).join("(?s-u:.)*");
-            let pattern = Regex::new(&format!("^(?:{})$", Vec::from_iter(values.iter().map(translate)).join("|")));
+            let expression = format!("^(?:{})$", Vec::from_iter(values.iter().map(translate)).join("|"));
+            // A rule must apply however many values it lists. The size of the expression only grows with theirs.
+            let pattern = RegexBuilder::new(&expression).size_limit(usize::MAX).build();
             Ok(Condition { subject, pattern: pattern.map_err(|error| PyValueError::new_err(error.to_string()))? })
         });
         Ok(Self { role, counter, conditions: conditions.collect::<PyResult<_>>()? })

@@ -1,4 +1,4 @@
-//! Privacy rules for serialized requests, with the same results as `spanhouse_collector.privacy`.
+//! Privacy rules for serialized requests.
 //!
 //! Python selects the rules for each key once. This module handles the common values, and passes the others to Python.
 

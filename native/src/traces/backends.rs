@@ -12,16 +12,10 @@ use super::peers::{Backend, find_backend};
 use super::span::{Header, Kind};
 use super::topics::BACKEND;
 use crate::attributes::Attributes;
+use crate::conventions::{DB_OPERATION, DB_QUERY};
 use crate::error::Result;
 
-const OPERATION_KEYS: [&str; 6] = [
-    "db.query.text",
-    "db.statement",
-    "db.operation.name",
-    "db.operation",
-    "gen_ai.operation.name",
-    "openinference.span.kind",
-];
+const OPERATION_KEYS: [&[&str]; 3] = [DB_QUERY, DB_OPERATION, &["gen_ai.operation.name", "openinference.span.kind"]];
 
 /// What these spans call, by their index.
 pub type BackendCallers = HashMap<usize, Backend>;
@@ -35,7 +29,7 @@ pub fn find_backend_callers<'a>(headers: &'a [Header<'a>], parents: &Parents<'a>
     let mut calls = Vec::new();
     for span in candidates() {
         let content = read_content(span.message, Attributes::default())?;
-        let has_operation = content.attributes.first_text(&OPERATION_KEYS).is_some();
+        let has_operation = OPERATION_KEYS.iter().any(|keys| content.attributes.first_text(keys).is_some());
         // Applications note on a request which database or model it uses, also if it does not get that far.
         let is_call = has_operation || span.kind != Kind::Server;
         if let Some((backend, _)) = find_backend(span, &content.attributes).filter(|_| is_call) {

@@ -1,15 +1,11 @@
 //! The roles of spans in calls between services (docs/reference/service-map.md).
-//!
-//! These extend the rules of the views in storage's 0019_long_and_nested_spans.sql and 0027_model_calls.sql.
-//! `spanhouse_calls` turns the columns that they yield into the rows that those views write.
 
 use std::borrow::Cow;
 
 use super::backends::BackendCallers;
 use super::messaging::{Message, Operation};
-use super::outcome::is_cancelled;
 use super::parents::Parents;
-use super::peers::{PeerType, called_peer, named_peer};
+use super::peers::{PeerType, called_peer, named_client};
 use super::span::{Kind, Span};
 use crate::attributes::stored;
 
@@ -70,7 +66,7 @@ pub fn classify<'a>(span: &Span<'a>, parents: &Parents<'a>, backend_callers: &Ba
     if call.sides != 0 {
         call.sides |= side_if(sides::REPEAT, span.entry.repeats_call)
             | side_if(sides::STREAM, span.is_stream())
-            | side_if(sides::CANCELLED, is_cancelled(attributes));
+            | side_if(sides::CANCELLED, span.outcome.is_cancelled);
     }
     call
 }
@@ -106,7 +102,7 @@ fn received_message<'a>(span: &Span<'a>) -> Call<'a> {
 }
 
 fn incoming_call<'a>(span: &Span<'a>) -> Call<'a> {
-    let caller = if span.is_root() { named_peer(&span.content.attributes) } else { None };
+    let caller = if span.is_root() { named_client(&span.content.attributes) } else { None };
     let peer_type = if caller.is_some() { PeerType::Service } else { PeerType::None };
     Call { sides: sides::CALLEE, operation: Operation::None, peer_type, peer: caller.unwrap_or_default() }
 }

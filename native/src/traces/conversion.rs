@@ -19,7 +19,7 @@ use super::span::{Header, RejectedSpan, Span};
 use super::span_tables::{add_spans, rejects_block};
 use super::trace_index::TraceIndex;
 use crate::attribute_keys::AttributeKeys;
-use crate::attributes::{Attribute, stored};
+use crate::attributes::{Attribute, Attributes, stored};
 use crate::block::Block;
 use crate::error::Result;
 use crate::frames::{Frame, SECOND, read_frames};
@@ -32,33 +32,54 @@ const SORTING_INTERVAL: i64 = 10 * SECOND;
 const SPANS_AT_A_TIME: usize = 128;
 const CACHE_LINE: usize = 64;
 
-/// Returns the blocks for each shard, in the order in which they must be inserted.
-pub fn convert(segment: &[u8], shards: u32, budgets: &mut Budgets, overrides: &Overrides) -> Result<Vec<Vec<Block>>> {
+/// The spans of a segment after the first pass.
+pub struct Spans<'a> {
+    pub resources: &'a [Resource<'a>],
+    pub headers: &'a [Header<'a>],
+    rejected: &'a [RejectedSpan<'a>],
+    relations: Relations<'a>,
+    arrived: i64,
+}
+
+impl<'a> Spans<'a> {
+    /// Decodes a span, and gives it its roles. list: for its attributes; it is empty, but may have memory already.
+    #[inline(always)]
+    pub fn describe(&self, header: Header<'a>, list: Attributes<'a>) -> Result<Span<'a>> {
+        Ok(self.relations.describe(header, read_content(header.message, list)?))
+    }
+}
+
+/// Runs the first pass, and then a function.
+pub fn with_spans<T>(segment: &[u8], overrides: &Overrides, visit: impl FnOnce(&Spans) -> Result<T>) -> Result<T> {
     let frames = read_frames(segment)?;
     let resources = read_resources(&frames)?;
     let scopes = read_scopes(&resources)?;
-    let (mut headers, mut rejected_spans) = read_headers(&scopes, overrides)?;
+    let (mut headers, rejected) = read_headers(&scopes, overrides)?;
     remove_copies(&mut headers);
     sort(&mut headers, &frames);
     let relations = Relations::find(&headers, overrides)?;
     let arrived = frames.first().map_or(0, |frame| frame.received_at);
-    budgets.forget_unused(arrived);
-    let blocks = split_by_shard(&headers, shards).into_iter().map(|headers| {
+    visit(&Spans { resources: &resources, headers: &headers, rejected: &rejected, relations, arrived })
+}
+
+/// Returns the blocks for each shard, in the order in which they must be inserted.
+pub fn convert(segment: &[u8], shards: u32, budgets: &mut Budgets, overrides: &Overrides) -> Result<Vec<Vec<Block>>> {
+    with_spans(segment, overrides, |spans| {
+        budgets.forget_unused(spans.arrived);
         // Rejected spans may have no trace id, so they belong to the first shard.
-        create_blocks(&headers, &std::mem::take(&mut rejected_spans), &resources, arrived, budgets, &relations)
-    });
-    blocks.collect()
+        let mut rejected = spans.rejected;
+        let parts = split_by_shard(spans.headers, shards).into_iter();
+        parts.map(|headers| create_blocks(spans, &headers, std::mem::take(&mut rejected), budgets)).collect()
+    })
 }
 
 /// Spans come first, so a segment without stored spans has no stored rows at all. `arrivals` and `resources` come last,
 /// because they tell rollups and queries that the other rows are there.
 fn create_blocks<'a>(
+    segment: &Spans<'a>,
     headers: &[Header<'a>],
     rejected: &[RejectedSpan],
-    resources: &[Resource],
-    arrived: i64,
     budgets: &mut Budgets,
-    relations: &Relations<'a>,
 ) -> Result<Vec<Block>> {
     let mut block = Block::new("spans_v2", 0);
     let (mut index, mut red, mut keys, mut arrivals): (TraceIndex, Red, AttributeKeys, Arrivals) = Default::default();
@@ -69,8 +90,7 @@ fn create_blocks<'a>(
         unused_lists.extend(spans.drain(..).map(|span| span.content.attributes.cleared()));
         load_into_cache(headers);
         for &header in headers {
-            let content = read_content(header.message, unused_lists.pop().unwrap_or_default())?;
-            let span = relations.describe(header, content);
+            let span = segment.describe(header, unused_lists.pop().unwrap_or_default())?;
             index.add(&span);
             red.add(&span, budgets);
             add_keys(&mut keys, &span);
@@ -78,7 +98,7 @@ fn create_blocks<'a>(
             arrivals.add(&span);
             spans.push(span);
         }
-        add_spans(&mut block, &spans, arrived);
+        add_spans(&mut block, &spans, segment.arrived);
     }
     Ok(vec![
         block,
@@ -87,8 +107,8 @@ fn create_blocks<'a>(
         keys.into_block(),
         long_spans.into_block(),
         rejects_block(rejected),
-        arrivals.into_block(arrived),
-        resources_block("resources", resources),
+        arrivals.into_block(segment.arrived),
+        resources_block("resources", segment.resources),
     ])
 }
 

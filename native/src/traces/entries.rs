@@ -29,7 +29,7 @@ const HTTP_METHODS: [&[u8]; 8] = [b"GET", b"POST", b"PUT", b"PATCH", b"DELETE", 
 
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum EntryType {
-    /// No work enters here. 0 is the type of rows from the views, and from releases without entry types.
+    /// No work enters here.
     #[default]
     None = 1,
     Root,

@@ -7,7 +7,6 @@ use memchr::memmem::Finder;
 
 use super::decoding::read_content;
 use super::entries::{Entry, find_outer_entry};
-use super::outcome::has_failed;
 use super::parents::Parents;
 use super::span::{Content, Header, Status, marks};
 use crate::attributes::Attributes;
@@ -45,7 +44,7 @@ pub fn find_operations<'a>(
         let has_exception =
             content.status == Status::Unset && content.events.iter().any(|event| event.name == b"exception");
         entries[request.index].marks |=
-            marks::REQUEST_FAILURE * u8::from(has_failed(span.kind, &content) || has_exception);
+            marks::REQUEST_FAILURE * u8::from(content.outcome(span.kind).has_failed || has_exception);
         let is_first = operations.get(&request.index).is_none_or(|other| span.start < other.start);
         if let Some(name) = name.filter(|_| is_first) {
             operations.insert(request.index, Operation { name, start: span.start });

@@ -5,6 +5,9 @@ use std::borrow::Cow;
 use super::queue_names::infer_queue;
 use super::span::{Content, Header, Kind, Status};
 use crate::attributes::Attributes;
+use crate::conventions::{
+    BROKER_CLUSTER, BROKER_NAMESPACE, DESTINATION, MESSAGING_OPERATION, MESSAGING_SYSTEM, TEMPORARY_DESTINATION,
+};
 
 pub const OPERATION_TYPE: &str =
     "Enum8('none' = 0, 'create' = 1, 'send' = 2, 'receive' = 3, 'process' = 4, 'settle' = 5)";
@@ -12,10 +15,8 @@ pub const OPERATION_TYPE: &str =
 /// Separates a queue from its broker (`spanhouse_calls.qualified_names`).
 pub const BROKER_MARK: &[u8] = b"\x1fbroker=";
 pub const TEMPORARY_QUEUE: &[u8] = b"(temporary)";
-const OPERATION_KEYS: [&str; 4] =
-    ["messaging.operation.type", "messaging.operation", "messaging.operation.name", "rpc.method"];
-const TEMPORARY_KEYS: [&str; 3] =
-    ["messaging.destination.temporary", "messaging.destination.anonymous", "messaging.temp_destination"];
+/// Separates a broker from its namespace.
+const NAMESPACE_SEPARATOR: &[u8] = b"\x1f";
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub enum Operation {
@@ -41,19 +42,25 @@ impl<'a> Message<'a> {
     /// Describes a span of the kind CLIENT, PRODUCER or CONSUMER.
     pub fn of(span: &Header<'a>, content: &Content<'a>) -> Self {
         let (attributes, kind) = (&content.attributes, span.kind);
-        let destination = attributes.first_text(&["messaging.destination.name", "messaging.destination"]);
-        let is_messaging = destination.is_some() || attributes.first_text(&["messaging.system"]).is_some();
+        let destination = attributes.first_text(DESTINATION);
+        let is_messaging = destination.is_some() || attributes.first_text(MESSAGING_SYSTEM).is_some();
         if !is_messaging && kind == Kind::Client {
             return Self::default();
         }
         let has_value = |key, value: &[u8]| attributes.first_text(&[key]).is_some_and(|text| *text == *value);
         let queue = attributes.first_text(&["messaging.destination.template"]).or_else(|| {
-            let is_temporary = TEMPORARY_KEYS.iter().any(|key| has_value(key, b"true"))
+            let is_temporary = TEMPORARY_DESTINATION.iter().any(|key| has_value(key, b"true"))
+                || has_value("messaging.destination.anonymous", b"true")
                 || destination.as_deref().is_some_and(is_generated);
             if is_temporary { Some(TEMPORARY_QUEUE.into()) } else { destination }
         });
-        let operation_keys = if kind == Kind::Consumer { &OPERATION_KEYS[..3] } else { &OPERATION_KEYS };
-        let name = attributes.first_text(operation_keys).unwrap_or_default().to_ascii_lowercase();
+        let other_keys: &[&str] = if kind == Kind::Consumer {
+            &["messaging.operation.name"]
+        } else {
+            &["messaging.operation.name", "rpc.method"]
+        };
+        let name = attributes.first_text(MESSAGING_OPERATION).or_else(|| attributes.first_text(other_keys));
+        let name = name.unwrap_or_default().to_ascii_lowercase();
         let operation = match parse_operation(&name) {
             _ if !is_messaging => Operation::None,
             Operation::Receive | Operation::Process | Operation::Settle if kind == Kind::Producer => Operation::Send,
@@ -83,12 +90,15 @@ impl<'a> Message<'a> {
     }
 }
 
-/// Adds `system/cluster` to the name of a queue. Addresses would not do, because each member of a cluster has its own.
+/// Adds `system/cluster` and a namespace to the name of a queue. Addresses would not do, because each member of a
+/// cluster has its own.
 fn with_broker<'a>(queue: Cow<'a, [u8]>, attributes: &Attributes) -> Cow<'a, [u8]> {
-    match attributes.first_text(&["messaging.system"]) {
+    match attributes.first_text(MESSAGING_SYSTEM) {
         Some(system) if *queue != *TEMPORARY_QUEUE => {
-            let cluster = attributes.first_text(&["messaging.kafka.cluster.id"]).unwrap_or_default();
-            [&*queue, BROKER_MARK, &system, b"/", &cluster].concat().into()
+            let cluster = attributes.first_text(BROKER_CLUSTER).unwrap_or_default();
+            let namespace = attributes.first_text(BROKER_NAMESPACE).unwrap_or_default();
+            let separator = if namespace.is_empty() { b"" } else { NAMESPACE_SEPARATOR };
+            [&*queue, BROKER_MARK, &system, b"/", &cluster, separator, &namespace].concat().into()
         }
         _ => queue,
     }

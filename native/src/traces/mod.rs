@@ -1,4 +1,4 @@
-//! Traces: validation of requests, and conversion of WAL segments to the rows that the materialized views create.
+//! Traces: validation of requests, and conversion of WAL segments to rows.
 
 mod arrivals;
 mod backends;
@@ -24,6 +24,7 @@ mod relations;
 mod repeats;
 mod requests;
 mod routes;
+mod rows;
 mod sampling;
 mod sidecars;
 mod span;
@@ -36,4 +37,8 @@ mod trace_index;
 pub use budget::Budgets;
 pub use check::check;
 pub use conversion::convert;
+pub use outcome::{Outcome, is_rejection, name_code};
 pub use overrides::{Overrides, Role};
+pub use routes::simplify_regex;
+pub use rows::{ResourceRow, SpanRow, read_rows};
+pub use span::{Kind, Status};

@@ -4,7 +4,6 @@ use foldhash::HashMap;
 
 use super::decoding::read_content;
 use super::entries::{Entry, EntryType, MAX_ANCESTORS, find_outer_entry, is_within, speaks_protocol};
-use super::outcome::has_failed;
 use super::parents::Parents;
 use super::span::{Header, Kind, Status, marks};
 use super::topics::MCP;
@@ -47,7 +46,7 @@ pub fn nest_servers<'a>(
         entries[span.index].entry_type = if speaks_protocol(span) { EntryType::Nested } else { EntryType::None };
 
         let (content, entry) = (read_content(span.message, Attributes::default())?, &mut entries[request.index]);
-        entry.marks |= marks::NESTED_FAILURE * u8::from(has_failed(span.kind, &content));
+        entry.marks |= marks::NESTED_FAILURE * u8::from(content.outcome(span.kind).has_failed);
         entry.has_nested_error_status |= content.status == Status::Error;
         if speaks_protocol(span) {
             confirm(entry);

@@ -6,18 +6,20 @@ use std::sync::LazyLock;
 
 use regex::bytes::Regex;
 
-use super::span::Header;
+use super::span::{Header, Kind};
 use super::tags::tagged_database;
 use super::topics::BACKEND;
 use crate::attributes::Attributes;
+use crate::conventions::{
+    CLIENT_NAMESPACE, CLIENT_SERVICE, DB_NAMESPACE, DB_SYSTEM, PEER_ADDRESS, SERVER_ADDRESS, SERVER_NAMESPACE,
+    SERVER_SERVICE, URL,
+};
 
 type Text<'a> = Cow<'a, [u8]>;
 
 pub const PEER_TYPE: &str = "Enum8('none' = 0, 'service' = 1, 'database' = 2, 'messaging' = 3, 'external' = 4)";
 
-const NAME_KEYS: [&str; 2] = ["service.peer.name", "peer.service"];
 const ANSWERING_MODEL_KEYS: [&str; 3] = ["llm.model_name", "embedding.model_name", "reranker.model_name"];
-const NAMESPACE_KEY: &str = "service.peer.namespace";
 /// Separates a service from its namespace (`spanhouse_calls.qualified_names`).
 const NAMESPACE_MARK: &[u8] = b"\x1fnamespace=";
 
@@ -37,21 +39,37 @@ pub enum Backend {
     Model,
 }
 
-pub fn named_peer<'a>(attributes: &Attributes<'a>) -> Option<Text<'a>> {
-    let name = attributes.first_text(&NAME_KEYS)?;
-    match attributes.first_text(&[NAMESPACE_KEY]) {
+/// Returns the service that a span calls, by its attributes.
+pub fn named_server<'a>(attributes: &Attributes<'a>) -> Option<Text<'a>> {
+    named_service(attributes, SERVER_SERVICE, SERVER_NAMESPACE)
+}
+
+/// Returns the service that has called a span, by its attributes.
+pub fn named_client<'a>(attributes: &Attributes<'a>) -> Option<Text<'a>> {
+    named_service(attributes, CLIENT_SERVICE, CLIENT_NAMESPACE)
+}
+
+fn named_service<'a>(attributes: &Attributes<'a>, name_keys: &[&str], namespace_keys: &[&str]) -> Option<Text<'a>> {
+    let name = attributes.first_text(name_keys)?;
+    match attributes.first_text(namespace_keys) {
         Some(namespace) => Some([&*name, NAMESPACE_MARK, &namespace].concat().into()),
         None => Some(name),
     }
 }
 
+/// Returns the keys with which a span names what it calls. The newest one is, on a SERVER span, its own service.
+fn callee_keys(span: &Header) -> &'static [&'static str] {
+    &SERVER_SERVICE[usize::from(span.kind == Kind::Server)..]
+}
+
 pub fn called_peer<'a>(span: &Header, attributes: &Attributes<'a>, queue: Option<Text<'a>>) -> (PeerType, Text<'a>) {
-    match (find_backend(span, attributes), queue, named_peer(attributes)) {
-        (Some((Backend::Database, name)), ..) if name.is_empty() => (PeerType::None, name.into()),
-        (Some((Backend::Database, name)), ..) => (PeerType::Database, name.into()),
-        (_, Some(queue), _) => (PeerType::Messaging, queue),
-        (_, _, Some(service)) => (PeerType::Service, service),
-        (Some((Backend::Model, name)), ..) => (PeerType::External, name.into()),
+    let service = || named_service(attributes, callee_keys(span), SERVER_NAMESPACE);
+    match (find_backend(span, attributes), queue) {
+        (Some((Backend::Database, name)), _) if name.is_empty() => (PeerType::None, name.into()),
+        (Some((Backend::Database, name)), _) => (PeerType::Database, name.into()),
+        (_, Some(queue)) => (PeerType::Messaging, queue),
+        _ if let Some(service) = service() => (PeerType::Service, service),
+        (Some((Backend::Model, name)), _) => (PeerType::External, name.into()),
         _ => {
             let address = server_host(attributes).or_else(|| other_host(attributes)).map(normalize_host);
             let address = address.unwrap_or_default();
@@ -65,16 +83,17 @@ pub fn find_backend(span: &Header, attributes: &Attributes) -> Option<(Backend, 
     if !span.has_topic(BACKEND) {
         return None;
     }
-    let database = attributes.first_text(&["db.system.name", "db.system"]).map(|system| (system, None));
+    let database = attributes.first_text(DB_SYSTEM).map(|system| (system, None));
     let Some((system, tagged_namespace)) = database.or_else(|| tagged_database(attributes)) else {
         return Some((Backend::Model, [b"model:", &*model_name(attributes)?].concat()));
     };
     // A database reports its own work, or a program does so in its name.
-    let is_own_name = attributes.first_text(&NAME_KEYS).map_or(!span.is_caller(), |name| name == system);
+    let given_name = attributes.first_text(callee_keys(span));
+    let is_own_name = given_name.as_ref().map_or(!span.is_caller(), |name| *name == system);
     let is_database = *system == *span.service() && is_own_name;
     Some((
         Backend::Database,
-        if is_database { Vec::new() } else { database_name(attributes, &system, tagged_namespace) },
+        if is_database { Vec::new() } else { database_name(attributes, given_name, &system, tagged_namespace) },
     ))
 }
 
@@ -99,11 +118,16 @@ fn requested_model<'a>(attributes: &Attributes<'a>) -> Option<Text<'a>> {
 }
 
 /// Returns `system:namespace@address`. The address follows the last @, and is empty if it is local.
-fn database_name(attributes: &Attributes, system: &[u8], tagged_namespace: Option<Text>) -> Vec<u8> {
-    let (mut name, address) = match attributes.first_text(&NAME_KEYS) {
-        Some(name) => (name.into_owned(), attributes.first_text(&[NAMESPACE_KEY])),
+fn database_name(
+    attributes: &Attributes,
+    given_name: Option<Text>,
+    system: &[u8],
+    tagged_namespace: Option<Text>,
+) -> Vec<u8> {
+    let (mut name, address) = match given_name {
+        Some(name) => (name.into_owned(), attributes.first_text(SERVER_NAMESPACE)),
         None => {
-            let name = match attributes.first_text(&["db.namespace", "db.name"]).or(tagged_namespace) {
+            let name = match attributes.first_text(DB_NAMESPACE).or(tagged_namespace) {
                 Some(namespace) => [system, b":", &namespace].concat(),
                 None => system.to_vec(),
             };
@@ -123,8 +147,8 @@ fn is_local(address: &[u8]) -> bool {
 
 fn server_host<'a>(attributes: &Attributes<'a>) -> Option<Text<'a>> {
     attributes
-        .first_text(&["server.address", "net.peer.name"])
-        .or_else(|| select(attributes.first_text(&["url.full", "http.url"])?, url_host))
+        .first_text(SERVER_ADDRESS)
+        .or_else(|| select(attributes.first_text(URL)?, url_host))
         .or_else(|| attributes.first_text(&["http.host"]))
 }
 
@@ -133,9 +157,8 @@ fn other_host<'a>(attributes: &Attributes<'a>) -> Option<Text<'a>> {
     attributes
         .first_text(&["rpc.service"])
         .or_else(|| select(attributes.first_text(&["rpc.method"])?, |method| Some(split_once(method, b'/')?.0)))
-        .or_else(|| {
-            attributes.first_text(&["network.peer.address", "net.peer.ip", "peer.hostname", "upstream_cluster"])
-        })
+        .or_else(|| attributes.first_text(PEER_ADDRESS))
+        .or_else(|| attributes.first_text(&["peer.hostname", "upstream_cluster"]))
 }
 
 /// Returns a part of a string, unless there is none or it is empty.

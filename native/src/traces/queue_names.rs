@@ -3,10 +3,11 @@
 use std::borrow::Cow;
 
 use super::messaging::{BROKER_MARK, TEMPORARY_QUEUE, is_generated};
-use super::peers::{PeerType, called_peer, named_peer};
+use super::peers::{PeerType, called_peer, named_server};
 use super::span::{Content, Header, Kind};
 use super::tags::DESTINATION_TAGS;
 use crate::attributes::Value;
+use crate::conventions::{MESSAGING_SYSTEM, ROUTING_KEY};
 
 type Text<'a> = Cow<'a, [u8]>;
 
@@ -15,9 +16,6 @@ const FROM_OTHER_KEY: &[u8] = b"(other key)/";
 const GUESSED: &[u8] = b"(guessed)/";
 /// The last words of keys such as `bullmq.queue.name`, `kafka.topic` and `message_bus.destination`.
 const QUEUE_WORDS: [&[u8]; 3] = [b"queue", b"topic", b"destination"];
-/// These can differ from the destination of the producer, as a subscription does from its topic.
-const HINT_KEYS: [&str; 3] =
-    ["messaging.source.name", "messaging.rabbitmq.destination.routing_key", "messaging.rabbitmq.routing_key"];
 const OPERATIONS: [&[u8]; 7] = [b"send", b"publish", b"produce", b"enqueue", b"receive", b"process", b"consume"];
 
 /// Returns the stored name of the queue.
@@ -55,12 +53,14 @@ fn guess_name<'a>(span: &Header<'a>, content: &Content<'a>) -> Option<Text<'a>> 
     // Matching gives a consumer the queue of its producer, which a guess must not replace.
     let is_orphan = span.is_root() && content.links.is_empty();
     let has_producer = !is_producer && !is_orphan;
-    let is_direct = named_peer(attributes).is_some() || attributes.first_text(&["spanhouse.channel"]).is_some();
+    let is_direct = named_server(attributes).is_some() || attributes.first_text(&["spanhouse.channel"]).is_some();
     if has_producer || is_direct {
         return None;
     }
-    let name = attributes.first_text(&HINT_KEYS).or_else(|| name_beside_operation(span.name).map(Cow::from));
-    let has_broker = attributes.first_text(&["messaging.system"]).is_some();
+    // These can differ from the destination of the producer, as a subscription does from its topic.
+    let hint = attributes.first_text(&["messaging.source.name"]).or_else(|| attributes.first_text(ROUTING_KEY));
+    let name = hint.or_else(|| name_beside_operation(span.name).map(Cow::from));
+    let has_broker = attributes.first_text(MESSAGING_SYSTEM).is_some();
     // Without a broker, an address can be that of the receiver.
     let is_unknown = || has_broker || matches!(called_peer(span, attributes, None), (PeerType::None, _));
     // One node for all services would connect those that have nothing in common.

@@ -1,5 +1,4 @@
 //! The bits of `trace_index.uses`, which say which rarely filled columns the spans of a trace need.
-//! storage's 0022_used_columns.sql describes them.
 
 use super::span::Span;
 use crate::attributes::dropped;

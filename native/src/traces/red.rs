@@ -6,7 +6,6 @@ use foldhash::HashMap;
 
 use super::budget::Budgets;
 use super::entries::{ENTRY_TYPE, EntryType};
-use super::outcome::client_error;
 use super::overrides::Role;
 use super::requests::{CLASS_TYPE, Class};
 use super::span::{KIND_TYPE, Kind, Span, Status, marks};
@@ -99,7 +98,9 @@ impl<'a> Red<'a> {
         row.buckets.push((bucket(duration), weight));
         row.first_seen = row.first_seen.min(header.ts);
         row.last_seen = row.last_seen.max(header.ts);
-        row.client_errors.extend(client_error(header.kind, &span.content.attributes).map(|code| (code, weight)));
+        if span.outcome.client_error != 0 {
+            row.client_errors.push((span.outcome.client_error, weight));
+        }
     }
 
     pub fn into_block(mut self) -> Block {

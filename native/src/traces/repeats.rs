@@ -17,11 +17,11 @@ use super::decoding::read_content;
 use super::entries::{Entry, EntryType, MAX_ANCESTORS, find_outer_entry};
 use super::messaging::{Message, Operation, TEMPORARY_QUEUE};
 use super::nested_servers::confirm;
-use super::outcome::has_failed;
 use super::parents::Parents;
 use super::span::{Content, Header, Kind, SpanId, TraceId, marks};
 use super::topics::{MCP, PROTOCOL};
 use crate::attributes::{Attributes, stored};
+use crate::conventions::{HTTP_METHOD, URL_PATH};
 use crate::error::Result;
 use crate::frames::MILLISECOND;
 
@@ -43,7 +43,7 @@ impl<'a> Request<'a> {
     }
 
     fn has_failed(&self) -> bool {
-        has_failed(self.header.kind, &self.content)
+        self.content.outcome(self.header.kind).has_failed
     }
 
     fn links(&self) -> impl Iterator<Item = (TraceId, SpanId)> {
@@ -92,7 +92,7 @@ fn mark_transports<'a>(headers: &'a [Header<'a>], entries: &mut [Entry], parents
     }
     let mut transports = read_servers(&|span| span.has_topic(PROTOCOL) && !span.has_topic(MCP) && span.role.is_none())?;
     let text = |request: &Request<'a>, keys: &[&str]| request.content.attributes.first_text(keys).unwrap_or_default();
-    transports.retain(|request| *text(request, &["http.request.method", "http.method"]) == *b"POST");
+    transports.retain(|request| *text(request, HTTP_METHOD) == *b"POST");
     operations.retain(|request| *text(request, &["network.transport"]) != *b"pipe");
     let order = |request: &Request| (request.header.scope.resource.id, request.header.start);
     transports.sort_by_key(order);
@@ -106,7 +106,7 @@ fn mark_transports<'a>(headers: &'a [Header<'a>], entries: &mut [Entry], parents
         operation.header.trace_id == transport.header.trace_id && !is_own_call(operation)
     };
     let has_mcp_path = |operation: &Request<'a>, transport: &Request<'a>| {
-        let path = text(transport, &["url.path", "http.target", "http.route"]);
+        let path = text(transport, &[URL_PATH, &["http.route"]].concat());
         let is_mcp =
             path.split(|byte| b"/?".contains(byte)).any(|part| matches!(part, b"mcp" | b"message" | b"messages"));
         is_mcp && !is_own_call(operation)

@@ -11,6 +11,7 @@ use super::nested_servers::InnerNames;
 use super::overrides::Role;
 use super::routes::simplify_regex;
 use super::span::{Kind, Span};
+use crate::conventions::HTTP_METHOD;
 
 pub const CLASS_TYPE: &str =
     "Enum8('unknown' = 0, 'none' = 1, 'request' = 2, 'stream' = 3, 'library' = 4, 'sidecar' = 5)";
@@ -44,7 +45,7 @@ const STEP_LIBRARIES: [&str; 23] = [
 
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Class {
-    /// No request. 0 is the class of rows that this module has not created.
+    /// No request.
     #[default]
     None = 1,
     Request,
@@ -92,7 +93,7 @@ fn missing_route(span: &Span, nested_route: Option<&[u8]>) -> Option<Vec<u8>> {
     if name.ends_with(&route) && template.is_none() {
         return None;
     }
-    let method = attributes.first_text(&["http.request.method", "http.method"])?;
+    let method = attributes.first_text(HTTP_METHOD)?;
     let rest = name.strip_prefix(b"HTTP ").unwrap_or(name).strip_prefix(&*method)?;
     // A catch-all route says less than a path.
     let is_vague = rest.is_empty() || rest.starts_with(b" /") && !route.ends_with(b"*");

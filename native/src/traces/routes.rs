@@ -1,7 +1,7 @@
 //! Readable names for routes that are regular expressions, as those of Django's `re_path`.
 //!
 //! In `^orders/(?P<id>[0-9]+)/(\w+)\.pdf$`, the two groups become `{id}` and `{}`. Without anchors and backslashes, the
-//! route is then `/orders/{id}/{}.pdf`. `regex_routes.py` has the same steps in Python and SQL.
+//! route is then `/orders/{id}/{}.pdf`.
 
 use std::sync::LazyLock;
 

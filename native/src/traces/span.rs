@@ -1,11 +1,11 @@
-//! A span with the values that are stored for it. storage's 0001_traces.sql describes them.
+//! A span with the values that are stored for it. storage's schema/traces.sql describes them.
 
 use std::borrow::Cow;
 use std::ops::RangeInclusive;
 
 use super::calls::Call;
 use super::entries::Entry;
-use super::outcome::has_failed;
+use super::outcome::Outcome;
 use super::overrides::{Overrides, Role};
 use super::requests::Class;
 use super::sampling::adjusted_count;
@@ -177,6 +177,10 @@ pub struct Content<'a> {
 }
 
 impl Content<'_> {
+    pub fn outcome(&self, kind: Kind) -> Outcome {
+        Outcome::of(kind, self.status, &self.attributes)
+    }
+
     fn is_truncated(&self) -> bool {
         self.attributes.is_truncated()
             || self.events.len().max(self.links.len()) > MAX_ITEMS
@@ -189,6 +193,7 @@ pub struct Span<'a> {
     pub header: Header<'a>,
     pub content: Content<'a>,
     pub marks: u8,
+    pub outcome: Outcome,
     pub adjusted_count: f64,
     pub call: Call<'a>,
     pub entry: Entry,
@@ -201,16 +206,18 @@ impl<'a> Span<'a> {
     /// Returns a span that has no role in calls, and no class yet.
     pub fn new(header: Header<'a>, content: Content<'a>, entry: Entry, overrides: &Overrides) -> Self {
         let arrival = header.scope.resource.frame.received_at;
+        let outcome = content.outcome(header.kind);
         let marks = [
             (marks::IMPLAUSIBLE_TIME, !is_plausible(counted_time(header.start, header.end, arrival), arrival)),
             (marks::END_BEFORE_START, header.end < header.start),
             (marks::INVALID_PARENT, !matches!(content.parent_id.len(), 0 | 8)),
             (marks::TRUNCATED, content.is_truncated()),
-            (marks::IMPLIED_FAILURE, content.status == Status::Unset && has_failed(header.kind, &content)),
+            (marks::IMPLIED_FAILURE, content.status == Status::Unset && outcome.has_failed),
         ];
         Self {
             header,
             marks: marks.iter().map(|&(mark, is_set)| mark * u8::from(is_set)).sum::<u8>() | entry.marks,
+            outcome,
             adjusted_count: adjusted_count(&header, &content, overrides),
             call: Call::default(),
             entry,
@@ -243,7 +250,7 @@ impl<'a> Span<'a> {
     }
 
     pub fn is_error(&self) -> bool {
-        self.content.status == Status::Error || self.has_mark(marks::IMPLIED_FAILURE)
+        self.outcome.has_failed
     }
 
     pub fn is_stream(&self) -> bool {

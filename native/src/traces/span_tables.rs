@@ -62,6 +62,8 @@ pub fn add_spans(block: &mut Block, spans: &[Span], arrived: i64) {
     block.column("class", CLASS_TYPE).fixed(rows().map(|span| span.class as u8));
     block.column("workload", TEXT).dictionary(headers().map(|header| header.workload));
     block.column("entry_type", ENTRY_TYPE).fixed(rows().map(|span| span.entry.entry_type as u8));
+    block.column("client_error", "UInt16").fixed(rows().map(|span| span.outcome.client_error));
+    block.column("request", TEXT).dictionary(rows().map(|span| &span.request));
 }
 
 fn add_events(block: &mut Block, spans: &[Span]) {
@@ -101,13 +103,17 @@ pub fn rejects_block(spans: &[RejectedSpan]) -> Block {
     block.column("received_at", NANOSECONDS).fixed(rows().map(|span| span.resource.frame.received_at));
     block.column("service", TEXT).dictionary(rows().map(|span| span.resource.service));
     block.column("reason", TEXT).dictionary(rows().map(|span| span.reason));
-    block.column("trace_id", "String").strings(rows().map(|span| hexadecimal(span.trace_id)));
-    block.column("span_id", "String").strings(rows().map(|span| hexadecimal(span.span_id)));
+    block.column("trace_id", "String").strings(rows().map(|span| rejected_id(span.trace_id)));
+    block.column("span_id", "String").strings(rows().map(|span| rejected_id(span.span_id)));
     block.column("name", "String").strings(rows().map(|span| span.name));
     block
 }
 
-fn hexadecimal(id: &[u8]) -> Vec<u8> {
-    let digits = id.iter().take(MAX_REJECTED_ID_BYTES).flat_map(|byte| [byte >> 4, byte & 15]);
-    digits.map(|digit| b"0123456789abcdef"[usize::from(digit)]).collect()
+fn rejected_id(id: &[u8]) -> String {
+    hexadecimal(&id[..id.len().min(MAX_REJECTED_ID_BYTES)])
+}
+
+pub fn hexadecimal(id: &[u8]) -> String {
+    let digits = id.iter().flat_map(|byte| [byte >> 4, byte & 15]);
+    digits.map(|digit| char::from(b"0123456789abcdef"[usize::from(digit)])).collect()
 }

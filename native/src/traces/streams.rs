@@ -2,6 +2,7 @@
 
 use super::span::{Content, Event, Header, Kind};
 use crate::attributes::Attributes;
+use crate::conventions::{HTTP_METHOD, HTTP_STATUS, RPC_MESSAGE_TYPE, URL_SCHEME};
 
 const GRPC_TYPE_KEYS: [&str; 3] = ["grpc.method.type", "grpc.method.kind", "rpc.grpc.type"];
 
@@ -12,10 +13,10 @@ pub fn is_stream(span: &Header, content: &Content) -> bool {
         values.iter().any(|value| text.eq_ignore_ascii_case(value.as_bytes()))
     };
     has_server_sent_events(attributes)
-        || has_value(&["url.scheme", "http.scheme"], &["ws", "wss"])
+        || has_value(URL_SCHEME, &["ws", "wss"])
         || has_value(&["network.protocol.name"], &["websocket"])
-        || has_value(&["http.response.status_code", "http.status_code"], &["101"])
-        || has_value(&["http.request.method", "http.method"], &["CONNECT"]) // a tunnel, or a websocket over HTTP/2
+        || has_value(HTTP_STATUS, &["101"])
+        || has_value(HTTP_METHOD, &["CONNECT"]) // a tunnel, or a websocket over HTTP/2
         || has_value(&["http.long_running"], &["true"]) // ASP.NET Core
         || has_value(&["graphql.operation.type"], &["subscription"])
         || has_value(&GRPC_TYPE_KEYS, &["server_streaming", "bidi_streaming", "server_stream", "bidi_stream"])
@@ -41,6 +42,6 @@ fn is_response(kind: Kind, event: &Event) -> bool {
         Kind::Client => "RECEIVED",
         _ => return false,
     };
-    let text = event.attributes.first_text(&["rpc.message.type", "message.type"]);
+    let text = event.attributes.first_text(RPC_MESSAGE_TYPE);
     matches!(event.name, b"message" | b"rpc.message") && text.is_some_and(|text| *text == *direction.as_bytes())
 }

@@ -6,6 +6,7 @@
 use std::borrow::Cow;
 
 use crate::attributes::Attributes;
+use crate::conventions::SERVER_SERVICE;
 
 type Text<'a> = Cow<'a, [u8]>;
 
@@ -42,7 +43,7 @@ pub fn tagged_database<'a>(attributes: &Attributes<'a>) -> Option<(Text<'a>, Opt
     if !matches!(&*system, b"sql" | b"other_sql") {
         return Some((system, namespace));
     }
-    let peer = attributes.first_text(&["peer.service"]).unwrap_or_default().to_ascii_lowercase();
+    let peer = attributes.first_text(SERVER_SERVICE).unwrap_or_default().to_ascii_lowercase();
     let system = SQL_SYSTEMS.into_iter().find(|name| peer.starts_with(name.as_bytes())).unwrap_or("other_sql");
     Some((system.as_bytes().into(), namespace))
 }

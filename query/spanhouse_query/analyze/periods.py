@@ -18,6 +18,7 @@ from spanhouse_query.analyze.statements import ALL, IS_NO_PART, Cells, Statement
 from spanhouse_query.filters import LOG, Subject
 from spanhouse_query.filters.ast import Attribute
 from spanhouse_query.filters.log_filter import build_log_filter
+from spanhouse_query.filters.operation_names import counts_once
 from spanhouse_query.filters.search import Search
 from spanhouse_query.filters.span_filter import SpanFilter, build_span_filter, has_sampled_spans
 from spanhouse_query.services.requests import RequestView
@@ -201,6 +202,8 @@ class Analysis:
         )
         is_narrowed = parameters.service or parameters.operation or parameters.kind or node
         conditions = [where.sql, IS_NO_PART]
+        if parameters.operation and parameters.spans == "all":
+            conditions.append(counts_once("name"))
         if parameters.checks == "false" and not is_narrowed:
             conditions.append(IS_NO_CHECK)
         where = replace(where, sql=" AND ".join(conditions))

@@ -4,23 +4,17 @@ from collections.abc import Sequence
 from itertools import chain
 
 from spanhouse_runtime.units import SECOND_NS
+from spanhouse_storage.conventions import DB_COLLECTION, SERVER_ADDRESS, SERVER_SERVICE
 from spanhouse_storage.span_columns import IS_ERROR, STATEMENT_TAGS, is_bookkeeping
 
 from spanhouse_query.filters.span_filter import MAX_DURATION
 from spanhouse_query.filters.values import Bindings
 from spanhouse_query.services.percentiles import STANDARD_QUANTILES, weighted_percentiles_sql
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange
-from spanhouse_query.traces.database_tags import CALL_KEYS, NAMESPACE_KEYS, PEER_KEYS, SYSTEM_SQL
-from spanhouse_query.traces.normalization import (
-    COLLECTION_KEYS,
-    DOCUMENTS,
-    MAX_LENGTH,
-    TEXT_KEYS,
-    normalize_sql,
-)
+from spanhouse_query.traces.database_tags import CALL_KEYS, NAMESPACE_KEYS, SYSTEM_SQL
+from spanhouse_query.traces.normalization import DOCUMENTS, MAX_LENGTH, TEXT_KEYS, normalize_sql
 
-ADDRESS_KEYS = ("server.address", "net.peer.name")
-DATABASE_KEYS = (*CALL_KEYS, *NAMESPACE_KEYS, *PEER_KEYS, *ADDRESS_KEYS)
+DATABASE_KEYS = (*CALL_KEYS, *NAMESPACE_KEYS, *SERVER_SERVICE, *SERVER_ADDRESS)
 """Attributes that identify a database. Of STATEMENT_TAGS, it only matters that they exist."""
 
 _COLUMNS = "service, name, attributes, duration, status, marks, adjusted_count"
@@ -94,7 +88,7 @@ FROM
         arrayFirstIndex(v -> v != '', candidates) AS source,
         toValidUTF8(substringUTF8(if(source = 0, name::String, candidates[source]), 1, {MAX_LENGTH})) AS text,
         {_database_values()} AS database,
-        {_values(COLLECTION_KEYS)} AS collections,
+        {_values(DB_COLLECTION)} AS collections,
         service::String AS caller,
         {SYSTEM_SQL} AS system,
         max(attributes['db.query.summary']) AS summary,

@@ -4,19 +4,13 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
+from spanhouse_storage.conventions import DB_COLLECTION, SERVER_ADDRESS
 from spanhouse_storage.span_columns import STATEMENT_TAGS
 
-from spanhouse_query.databases.statement_query import ADDRESS_KEYS, DATABASE_KEYS
+from spanhouse_query.databases.statement_query import DATABASE_KEYS
 from spanhouse_query.filters.formatting import format_name, format_value
 from spanhouse_query.traces.database_tags import CALL_KEYS
-from spanhouse_query.traces.normalization import (
-    COLLECTION_KEYS,
-    KEY_PREFIX,
-    KEY_VALUE,
-    TEXT_KEYS,
-    build_pattern,
-    dialect_of,
-)
+from spanhouse_query.traces.normalization import KEY_PREFIX, KEY_VALUE, TEXT_KEYS, build_pattern, dialect_of
 
 _MAX_EXACT_LENGTH = 600
 
@@ -25,21 +19,21 @@ def database_filter(name: str, databases: Collection[Sequence[str]]) -> str:
     """Return a filter for the calls to a database. databases: the values of DATABASE_KEYS that its spans have."""
     # A client that reports no namespace belongs to a database such as `postgresql:shop` only by its address.
     needs_address = "@" in name or (":" in name and any(map(_is_unnamed, databases)))
-    return _attributes_filter(DATABASE_KEYS, databases, ignored=() if needs_address else ADDRESS_KEYS)
+    return _attributes_filter(DATABASE_KEYS, databases, ignored=() if needs_address else SERVER_ADDRESS)
 
 
 def statement_filter(name: str, row: Mapping[str, Any]) -> str:
     """Return a filter for the calls of a statement. name: that of the database. row: from `statements_sql`."""
     conditions = [database_filter(name, row["databases"])]
     if row["collection"]:
-        conditions.append(_attributes_filter(COLLECTION_KEYS, row["collection_values"]))
+        conditions.append(_attributes_filter(DB_COLLECTION, row["collection_values"]))
     conditions.append(_any_of([_text_filter(source, row) for source in sorted(row["sources"])]))
     return " and ".join(conditions)
 
 
 def _is_unnamed(database: Sequence[str]) -> bool:
     keys = {key for key, value in zip(DATABASE_KEYS, database, strict=True) if value}
-    return keys <= {*CALL_KEYS, *ADDRESS_KEYS}
+    return keys <= {*CALL_KEYS, *SERVER_ADDRESS}
 
 
 def _text_filter(source: int, row: Mapping[str, Any]) -> str:

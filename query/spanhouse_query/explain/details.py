@@ -17,7 +17,9 @@ from typing import Any
 
 import numpy as np
 from spanhouse_calls.groups import Integers
+from spanhouse_storage.conventions import SERVER_ADDRESS, SERVER_PORT
 from spanhouse_storage.span_columns import first_attribute
+lazy from spanhouse_native import is_rejection, name_code
 
 from spanhouse_query.errors.reasons import reason_columns, write_reason
 from spanhouse_query.explain.finding import Finding, add_detail, quoted, shown
@@ -25,7 +27,6 @@ from spanhouse_query.explain.forest import Forest
 from spanhouse_query.explain.ranking import Suspect
 from spanhouse_query.explain.senders import Senders
 from spanhouse_query.explain.span_choice import KEY, choose_spans, select_spans, stored_keys
-from spanhouse_query.explain.status_codes import is_rejection, parse_code
 from spanhouse_query.filters.values import Bindings
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.traces.database_tags import NAMESPACE_KEYS, SYSTEM_SQL
@@ -44,8 +45,8 @@ def _exception(field: str) -> str:
 
 # The last key is that of a summary, which is no statement to quote.
 CALL_COLUMNS = f"""toValidUTF8(substringUTF8({first_attribute(TEXT_KEYS[:-1])}, 1, {MAX_LENGTH})) AS text,
-    {SYSTEM_SQL} AS system, {first_attribute(("server.address", "net.peer.name"))} AS address,
-    {first_attribute(("server.port", "net.peer.port"))} AS port, {first_attribute(NAMESPACE_KEYS)} AS namespace"""
+    {SYSTEM_SQL} AS system, {first_attribute(SERVER_ADDRESS)} AS address,
+    {first_attribute(SERVER_PORT)} AS port, {first_attribute(NAMESPACE_KEYS)} AS namespace"""
 
 _MAX_CAUSES = 2
 _MIN_SHARE_OF_VOTES = 0.5
@@ -150,7 +151,7 @@ def _find_reason(forest: Forest, span: int, row: dict[str, Any]) -> str:
     code = forest.names[forest.spans.code[span]]
     error_type = row["type"]
     # `error.type` can repeat the status, also as its number.
-    has_exception = bool(error_type) and code not in (error_type, parse_code("", error_type) or error_type)
+    has_exception = bool(error_type) and code not in (error_type, name_code("", error_type) or error_type)
     if code and (_is_call(forest, span) or not has_exception):
         is_http = code.isdigit()
         if is_http or not row["message"]:

@@ -12,12 +12,12 @@ from spanhouse_calls.spans import DATABASE, EXTERNAL, Kind
 from spanhouse_calls.unmarked_streams import MIN_STREAM_DURATION
 from spanhouse_storage.columns import Flags
 from spanhouse_storage.span_columns import CONNECT_NAME
+lazy from spanhouse_native import is_rejection
 
 from spanhouse_query.explain.own_time import measure_own_times
 from spanhouse_query.explain.question import Question
 from spanhouse_query.explain.sample import Sample, Spans
 from spanhouse_query.explain.statistics import Floats
-from spanhouse_query.explain.status_codes import is_rejection
 
 _MAX_EXAMPLES = 3
 _RENEWAL_CODES = ("CANCELLED", "DEADLINE_EXCEEDED")

@@ -17,7 +17,7 @@ from typing import Any
 import numpy as np
 from anyio import to_thread
 from spanhouse_runtime.units import HOUR_NS, MINUTE_NS, SECOND_NS, ceil_div, round_up
-from spanhouse_storage.span_columns import CLIENT_ERROR, HAS_FAILED
+from spanhouse_storage.span_columns import HAS_FAILED
 
 from spanhouse_query.explain.budget import Budget
 from spanhouse_query.explain.change_points import Split, find_split, refine_split
@@ -51,7 +51,7 @@ _SERIES = "cityHash64(service, operation, kind::String)"
 _KEYS_SQL = f"""
 SELECT {_SERIES} AS key FROM (%s)
 WHERE kind IN ('server', 'client', 'consumer') AND (empty({{services:Array(String)}})
-    OR service IN {{services:Array(String)}} AND (kind = 'client' OR {{operation:String}} IN ('', operation)))
+    OR service IN {{services:Array(String)}} AND (kind = 'client' OR {{operation:String}} IN ('', operation, request)))
 GROUP BY key ORDER BY sum(spans) * (1 + 100 * sum(errors) / sum(requests)) DESC LIMIT {_MAX_SERIES}
 """
 # An operation with 4xx responses has a second series, in which these count as failures. So they hide no errors.
@@ -74,7 +74,7 @@ ORDER BY sum(stored) DESC, is_4xx
 _SPANS_SQL = f"""
 WITH name AS operation
 SELECT [intDiv(toUnixTimestamp64Nano(ts) - {{from:Int64}}, {{step:Int64}}), count(), sum(adjusted_count),
-    sumIf(adjusted_count, if({{is_4xx:UInt8}}, {CLIENT_ERROR} != 0, {HAS_FAILED})),
+    sumIf(adjusted_count, if({{is_4xx:UInt8}}, client_error != 0, {HAS_FAILED})),
     sum(adjusted_count * duration)]::Array(Float64) AS point
 FROM spans_v2 WHERE %s AND {_SERIES} = {{key:UInt64}}
 GROUP BY intDiv(toUnixTimestamp64Nano(ts) - {{from:Int64}}, {{step:Int64}})

@@ -21,6 +21,7 @@ from spanhouse_query.explain.finding import MIN_FACTOR, describe_change, format_
 from spanhouse_query.explain.operations import read_view
 from spanhouse_query.explain.question import Question
 from spanhouse_query.explain.statistics import Floats, count_outliers, has_doubled, min_z, outlier_z, rise_z, share_z
+from spanhouse_query.filters.operation_names import has_operation
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.services.requests import RequestView
 from spanhouse_query.services.rollups import CLIENT_ERRORS, select_red_source
@@ -39,7 +40,7 @@ SELECT service, name, sum(r.spans) AS stored, sum(r.requests) AS total, sum(r.er
 FROM (%s) AS r
 ARRAY JOIN ['', r.request::String] AS name
 WHERE (empty({{services:Array(String)}}) OR service IN {{services:Array(String)}})
-    AND if({{operation:String}} = '', entry, operation = {{operation:String}})
+    AND if({{operation:String}} = '', entry, {has_operation("operation")})
     AND timed_spans > 0 AND NOT (kind = 'client' AND duration_max >= {MIN_STREAM_DURATION})
 GROUP BY service, name ORDER BY name = '' DESC, stored DESC LIMIT {_MAX_GROUPS}
 """

@@ -9,19 +9,13 @@ from numpy.typing import NDArray
 from spanhouse_calls.groups import group_rows
 from spanhouse_calls.spans import DATABASE, EXTERNAL, SERVICE, Kind
 from spanhouse_storage.columns import Columns, Flags, Names, Table, columns_of
+from spanhouse_storage.conventions import HTTP_STATUS, RPC_STATUS
 from spanhouse_storage.engine import Settings
-from spanhouse_storage.span_columns import (
-    HAS_GRAPHQL_FAILURE,
-    HTTP_STATUS_KEYS,
-    IS_ERROR,
-    IS_NESTED_SERVER,
-    REQUEST_NAME,
-    RPC_STATUS_KEYS,
-    START_NS,
-)
+from spanhouse_storage.span_columns import HAS_GRAPHQL_FAILURE, IS_ERROR, IS_NESTED_SERVER, START_NS
+lazy from spanhouse_native import name_code
 
 from spanhouse_query.explain.question import Question
-from spanhouse_query.explain.status_codes import parse_code
+from spanhouse_query.filters.operation_names import has_operation
 from spanhouse_query.filters.span_filter import MAX_DURATION
 from spanhouse_query.service_map.node_names import display_names, qualified_display_names
 from spanhouse_query.service_map.peer_services import Peer, find_callees
@@ -56,8 +50,8 @@ _TRACES = f"""cityHash64(trace_id) IN (
 _EVENTS = "arraySort(arrayDistinct(arrayFilter(name -> NOT match(name, '[0-9\\\\n]'), events.name::Array(String))))"
 # One search in the keys is much faster than a lookup for each key.
 _VALUE_OF = "mapValues(attributes)[arrayFirstIndex(attribute -> attribute IN {}, mapKeys(attributes))]".format
-_HTTP_CODE = _VALUE_OF(HTTP_STATUS_KEYS)
-_RPC_CODE = _VALUE_OF(RPC_STATUS_KEYS)
+_HTTP_CODE = _VALUE_OF(HTTP_STATUS)
+_RPC_CODE = _VALUE_OF(RPC_STATUS)
 _ERROR_TYPE = _VALUE_OF("('error.type')")
 _EXCEPTION_TYPE = "events.attributes[indexOf(events.name, 'exception')]['exception.type']"
 _REASON = f"concat({_EXCEPTION_TYPE}, {_ERROR_TYPE}, replaceRegexpAll(left(status_message, 200), '[0-9]+', ''))"
@@ -74,11 +68,11 @@ SELECT
     {_OWNER} AS owner, name, toUInt8(kind) AS role, toBool({IS_ERROR} OR {HAS_GRAPHQL_FAILURE}) AS error,
     {START_NS} AS start, toInt64(least(duration, {MAX_DURATION})) AS length, toUInt8(peer_type) AS node_type, peer,
     toLowCardinality(substringUTF8(arrayStringConcat({_EVENTS}, '\\n'), 1, 1000)) AS steps, resource_id,
-    toLowCardinality(concat(leftUTF8({_HTTP_CODE}, 3), ' ', leftUTF8({_RPC_CODE}, 20))) AS code,
+    toLowCardinality(concat(leftUTF8({_HTTP_CODE}, 3), ' ', leftUTF8({_RPC_CODE}, 40))) AS code,
     toBool(error AND match(concat(status_message, {_ERROR_TYPE}), '(?i)timed?[ _-]?out|deadline')) AS timed_out,
     toUInt64(if(error AND {_REASON} != '', cityHash64({_REASON}), 0)) AS reason,
     toBool((%(requests)s) AND %(selected)s) AS is_selected,
-    toLowCardinality({REQUEST_NAME}) AS request_name, toBool({_IS_INCOMING}) AS is_incoming,
+    request AS request_name, toBool({_IS_INCOMING}) AS is_incoming,
     toBool(entry_type = 'repeated') AS is_repeated, toBool(NOT %(is_timed)s) AS is_stream,
     adjusted_count, {_RANDOM} AS random, {_BOOST} AS boost
 FROM spans_v2 WHERE tenant = {{tenant:String}} AND (%(reach)s)
@@ -94,7 +88,7 @@ class Spans(Table):
     trace, key, parent_key: hashes of the ids; parent_key is 0 without a parent. is_selected: whether the span is in
     the range, and has the service and operation of the question. count: the spans that it represents. It is 0 for a
     span that is only in the sample because another span of its trace was preferred. code: an HTTP status from 400
-    on, or the name of a gRPC status other than OK. timed_out: whether its error names a timeout.
+    on, or the name of an RPC's code other than OK. timed_out: whether its error names a timeout.
     reason: a hash of the type and the message of its error, without numbers; 0 if it has neither.
     request_name: the index of the name that it gives to its request, or 0. is_incoming: whether it handles a call of
     another process. is_repeated: whether another request stands for the same work. is_stream: whether its duration is
@@ -151,7 +145,7 @@ async def read_sample(
         return Sample(_NO_SPANS, plan, plan.share)
     selected = _IS_OF_SERVICES if question.services else "true"
     selected += f" AND {IN_ENVIRONMENT}" if question.environment else ""
-    selected += "" if question.operation is None else " AND name = {operation:String}"
+    selected += "" if question.operation is None else f" AND {has_operation('name')}"
     time_range = TimeRange(plan.slices[0].reach.start, plan.slices[-1].reach.end)
     definition = RequestDefinition(await read_roles(reader, time_range), shows_sidecars=True)
     parts = {
@@ -168,6 +162,7 @@ async def read_sample(
         "keys": [0, *boosts],
         "boosts": [1.0, *boosts.values()],
         "most": max_spans,
+        "from": time_range.start,
         **definition.parameters,
     }
 
@@ -188,7 +183,7 @@ async def read_sample(
     columns["count"] = (priority <= max_priority) * columns["adjusted_count"] / probability
     texts = list(names)
     codes, index = np.unique(columns["code"], return_inverse=True)
-    columns["code"] = names.numbers(parse_code(*texts[code].split(" ", 1)) for code in codes.tolist())[index]
+    columns["code"] = names.numbers(name_code(*texts[code].split(" ", 1)) for code in codes.tolist())[index]
     spans = Spans(*(columns[_ALIASES.get(field.name, field.name)] for field in fields(Spans)))
     return Sample(await _name_peers(reader, spans, time_range, names), plan, max_priority * plan.share)
 

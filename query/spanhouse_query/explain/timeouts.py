@@ -12,19 +12,20 @@ from spanhouse_query.explain.failures import Rise, find_rises
 from spanhouse_query.explain.finding import Finding, filter_of, format_share, shown
 from spanhouse_query.explain.forest import Forest
 from spanhouse_query.explain.statistics import LIKELY_Z
-from spanhouse_query.explain.status_codes import is_response
 
 _MAX_SPREAD = 0.3
 # Retries add load, so the callee may be somewhat slower.
 _SLOWER = 3
 _MIN_CALLS = 5
 _MIN_ATTEMPTS = 1.5
+# The client or its library sets these codes, or a server whose client has left.
+_WITHOUT_RESPONSE = {"", "499", "CANCELLED", "DEADLINE_EXCEEDED", "UNAVAILABLE"}
 
 
 def find_shorter_timeouts(forest: Forest, is_origin: Flags) -> Iterator[Finding]:
     """Yield the calls that time out after a fixed time, which about as many calls exceeded in the baseline."""
     spans = forest.spans
-    responses = [code for code in np.unique(spans.code).tolist() if is_response(forest.names[code])]
+    responses = [code for code in np.unique(spans.code).tolist() if forest.names[code] not in _WITHOUT_RESPONSE]
     is_call = (forest.called != spans.service) & (forest.parent >= 0) & ~forest.takes_connection
     is_outlasted = (forest.callee >= 0) & (spans.duration[forest.step] >= spans.duration)
     has_timed_out = is_origin & is_call & ~np.isin(spans.code, responses) & (is_outlasted | spans.timed_out)

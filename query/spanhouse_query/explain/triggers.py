@@ -6,6 +6,7 @@ from typing import Literal
 
 import numpy as np
 from spanhouse_calls.groups import Integers
+from spanhouse_storage.conventions import FLAG_VARIANT
 
 from spanhouse_query.explain.answer import Trigger
 from spanhouse_query.explain.attributes import CLIENT_KEYS, RESPONSE_KEYS
@@ -24,6 +25,7 @@ _MIN_FACTOR = 4
 _MAX_RELEASES = 5
 _MIN_OTHERS = 10
 _FLAG = "the flag "
+_FLAG_RESULTS = ", ".join(f"event.attributes['{key}']" for key in (*FLAG_VARIANT, "feature_flag.result.value"))
 _SECRET = re.compile(r"token|secret|password|cookie|session|authorization", re.IGNORECASE)
 _FEATURE = re.compile(r"flag|experiment", re.IGNORECASE)
 _PERSON = re.compile(r"user|client|customer|mail|address", re.IGNORECASE)
@@ -42,8 +44,7 @@ FROM
                 arrayZip(mapKeys(attributes)::Array(String), mapValues(attributes))),
             arrayMap(
                 event -> (concat('{_FLAG}', event.attributes['feature_flag.key']), arrayFirst(result -> result != '', [
-                    event.attributes['feature_flag.result.variant'], event.attributes['feature_flag.variant'],
-                    event.attributes['feature_flag.result.value']])),
+                    {_FLAG_RESULTS}])),
                 arrayFilter(event -> event.attributes['feature_flag.key'] != '', events))) AS pairs
     FROM spans_v2 WHERE %s
 )

@@ -4,36 +4,9 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Literal
 
+from spanhouse_query.filters.fields import FieldName
+
 type Scope = Literal["span", "point", "log", "resource", "any", "event", "link", "instrumentation"]
-type FieldName = Literal[
-    "service",
-    "operation",
-    "kind",
-    "status",
-    "sent_status",
-    "status_message",
-    "duration",
-    "trace_id",
-    "span_id",
-    "parent_id",
-    "children",
-    "library",
-    "library_version",
-    "trace_state",
-    "event",
-    "event_offset",
-    "linked_trace_id",
-    "linked_span_id",
-    "trace_duration",
-    "trace_spans",
-    "trace_errors",
-    "trace_services",
-    "root_service",
-    "root_operation",
-    "severity",
-    "body",
-    "pattern",
-]
 type Relative = Literal["parent", "child", "ancestor", "descendant", "sibling", "inner"]
 type Function = Literal["count", "sum", "avg", "min", "max"]
 type Operator = Literal["=", "!=", "<", "<=", ">", ">=", "=~", "!~"]

@@ -6,8 +6,9 @@ from functools import partial
 from spanhouse_runtime.durations import parse_duration_ns
 from spanhouse_runtime.units import DAY_NS, SECOND_NS
 
-from spanhouse_query.filters.ast import Calculation, CompareTerms, FieldName, Operator, Term, Value
+from spanhouse_query.filters.ast import Calculation, CompareTerms, Operator, Term, Value
 from spanhouse_query.filters.durations import Duration, seconds_sql
+from spanhouse_query.filters.fields import COLUMNS, LIST_COLUMNS, FieldName
 from spanhouse_query.filters.nested_values import (
     any_json_value_satisfies,
     any_value_satisfies,
@@ -15,7 +16,8 @@ from spanhouse_query.filters.nested_values import (
     has_value_equal,
     is_json,
 )
-from spanhouse_query.filters.values import COLUMNS, LIST_COLUMNS, Bindings, number_of, value_of
+from spanhouse_query.filters.operation_names import compare_operation
+from spanhouse_query.filters.values import Bindings, number_of, value_of
 from spanhouse_query.store_access.time_range import DAYS_OF_LONG_SPANS, SPANS_IN_RANGE
 
 EVENT_OFFSETS = "arrayMap(t -> t::Int64 - toUnixTimestamp64Nano(ts) - clock_offset, events.time)"
@@ -53,6 +55,8 @@ class Comparisons:
 
     def field(self, name: FieldName, operator: Operator, value: Value) -> str:
         bound = self._field_value(name, value)
+        if name == "operation" and operator in ("=", "!=", "=~", "!~"):
+            return compare_operation(operator, bound)
         if name in COLUMNS:
             return operation(COLUMNS[name], operator, bound)
         if name in _LISTS:
@@ -63,7 +67,10 @@ class Comparisons:
         return _children(operator, bound)
 
     def field_in(self, name: FieldName, values: tuple[Value, ...]) -> str:
-        return f"{COLUMNS[name]} IN ({', '.join(self._field_value(name, value) for value in values)})"
+        is_listed = f"IN ({', '.join(self._field_value(name, value) for value in values)})"
+        if name == "operation":
+            return f"(name {is_listed} OR request != '' AND request {is_listed})"
+        return f"{COLUMNS[name]} {is_listed}"
 
     def _field_value(self, name: FieldName, value: Value) -> str:
         type_ = "String" if isinstance(value, str) else "UInt64" if name == "duration" else "Int64"

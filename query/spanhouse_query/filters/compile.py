@@ -30,6 +30,7 @@ from spanhouse_query.filters.ast import (
 )
 from spanhouse_query.filters.comparisons import Comparisons, operation
 from spanhouse_query.filters.exception_events import asks_for_exception, has_exception_event
+from spanhouse_query.filters.fields import COLUMNS
 from spanhouse_query.filters.log_fields import compare_log_field, moved_member
 from spanhouse_query.filters.nested_values import member_at
 from spanhouse_query.filters.related_spans import has_ancestor, has_relative, in_trace, spans_with
@@ -41,7 +42,7 @@ from spanhouse_query.filters.text_search import (
     log_contains_text,
     resource_pattern,
 )
-from spanhouse_query.filters.values import COLUMNS, EVENT_NAME, Bindings, number_of, value_of
+from spanhouse_query.filters.values import EVENT_NAME, Bindings, number_of, value_of
 
 type TextSearch = Callable[[str, Bindings], str]
 

@@ -6,6 +6,7 @@ from functools import partial
 from itertools import compress, islice, pairwise
 
 from spanhouse_storage import QueryCancelled, QueryTimeout, StoreError, StoreUnavailable
+from spanhouse_storage.conventions import URL_PATH
 
 from spanhouse_query.filter_error import FilterError
 from spanhouse_query.filters.ast import (
@@ -39,7 +40,7 @@ from spanhouse_query.store_access.request_definition import RequestDefinition
 from spanhouse_query.store_access.roles import read_roles
 from spanhouse_query.store_access.time_range import TimeRange
 
-_PATH_KEYS = ("http.route", "url.path", "http.target")
+_PATH_KEYS = ("http.route", *URL_PATH)
 _SPAN_KEYS_SQL = """
 SELECT groupUniqArray((scope, key, is_nested)) AS span_keys FROM attribute_keys
 WHERE tenant = {tenant:String} AND key IN {keys:Array(String)}

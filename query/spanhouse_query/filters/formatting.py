@@ -5,7 +5,8 @@ import math
 from typing import Literal
 
 from spanhouse_query.filter_error import FilterError
-from spanhouse_query.filters.ast import Attribute, Exists, Field, FieldName
+from spanhouse_query.filters.ast import Attribute, Exists, Field
+from spanhouse_query.filters.fields import FieldName
 from spanhouse_query.filters.trace_grammar import parse_traces
 
 type ValueType = Literal["string", "number", "boolean", "duration", "word"]

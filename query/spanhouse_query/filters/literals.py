@@ -9,7 +9,8 @@ from typing import Literal as OneOf
 import orjson
 from spanhouse_runtime.durations import parse_duration_ns
 
-from spanhouse_query.filters.ast import Attribute, Field, FieldName, Operator, Value
+from spanhouse_query.filters.ast import Attribute, Field, Operator, Value
+from spanhouse_query.filters.fields import FieldName
 from spanhouse_query.filters.lexer import QUOTES, Token
 from spanhouse_query.store_access.time_range import MAX_INT64
 from spanhouse_query.trace_ids import parse_trace_id

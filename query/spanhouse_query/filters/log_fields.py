@@ -1,7 +1,8 @@
 """Translation of comparisons with the fields that only log records have, such as `severity >= warn`, to SQL."""
 
-from spanhouse_query.filters.ast import FieldName, Operator
+from spanhouse_query.filters.ast import Operator
 from spanhouse_query.filters.comparisons import operation
+from spanhouse_query.filters.fields import FieldName
 from spanhouse_query.filters.literals import SEVERITIES
 from spanhouse_query.filters.log_keys import LEVEL_KEYS, MESSAGE_KEYS
 from spanhouse_query.filters.log_patterns import fits_pattern

@@ -12,6 +12,7 @@ from spanhouse_query.filters.ast import Node, depends_on_others
 from spanhouse_query.filters.condition import node_condition, report_readings
 from spanhouse_query.filters.exception_events import FROM_EXCEPTION_EVENTS
 from spanhouse_query.filters.grammar import read_search
+from spanhouse_query.filters.operation_names import compare_operation
 from spanhouse_query.store_access.long_spans import NO_PERIODS, LaterPeriods, find_later_periods
 from spanhouse_query.store_access.ownership import IN_ENVIRONMENT
 from spanhouse_query.store_access.reader import WITHIN_SHARD, Reader
@@ -71,15 +72,17 @@ async def build_span_filter(
 
     Raises FilterError if the filter is invalid.
     """
-    columns = {"service": service, "name": operation, "kind": kind, "status": status}
+    columns = {"service": service, "operation": operation, "kind": kind, "status": status}
     values: dict[str, Any] = {column: value for column, value in columns.items() if value is not None}
     later = await find_later_periods(reader, time_range) if or_started else NO_PERIODS
     comparisons = {column: f"{column} = {{{column}:String}}" for column in values}
     if status == "error":
         comparisons["status"] = IS_ERROR
+    if operation is not None:
+        comparisons["operation"] = compare_operation("=", "{operation:String}")
     if operation and ID_PLACEHOLDER in operation:  # the name of a row in the rollups
-        values["name"] = f"^{_ANY_ID.join(map(re.escape, operation.split(ID_PLACEHOLDER)))}$"
-        comparisons["name"] = "match(name, {name:String})"
+        values["any_id"] = f"^{_ANY_ID.join(map(re.escape, operation.split(ID_PLACEHOLDER)))}$"
+        comparisons["operation"] = compare_operation("=~", "{any_id:String}")
     if service and (sidecars := (await read_roles(reader, time_range, may_be_old=True)).stand_ins(service)):
         values["with_sidecars"] = [service, *sidecars]
         comparisons["service"] = "service IN {with_sidecars:Array(String)}"

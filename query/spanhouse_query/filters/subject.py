@@ -3,7 +3,8 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from spanhouse_query.filters.ast import Attribute, Field, FieldName, Scope
+from spanhouse_query.filters.ast import Attribute, Field, Scope
+from spanhouse_query.filters.fields import SPAN_FIELDS, FieldName
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,7 +53,7 @@ class Subject:
 
 
 SPAN = Subject(
-    ("service", "operation", "kind", "status", "duration", "trace_id"),
+    SPAN_FIELDS,
     ("span", "resource", "event", "link", "instrumentation"),
     {"http.response.status_code": "http_status"},
 )

@@ -81,7 +81,7 @@ def contains_text(text: str, bind: Bindings, *, is_wildcard: bool = False) -> st
     pattern = bind(wildcard_pattern(text) if is_wildcard else text_pattern(text))
     in_attributes = in_attributes_sql(text, pattern, bind)
     conditions = [
-        *(f"match({column}, {pattern})" for column in ("name", "service", "status_message")),
+        *(f"match({column}, {pattern})" for column in ("name", "request", "service", "status_message")),
         f"resource_id IN (SELECT id FROM resources WHERE tenant = {{tenant:String}} AND ({in_attributes}))",
         in_attributes,
         f"arrayExists((name, attributes, attribute_types) -> match(name, {pattern}) OR {in_attributes}, "

@@ -11,8 +11,9 @@ whole       = "trace.duration" operator duration
             | "trace.services" ( "has" | "in" ) "(" text { "," text } ")"
 """
 
-from spanhouse_query.filters.ast import And, Compare, Everything, Field, FieldName, InTrace, Node, Not
+from spanhouse_query.filters.ast import And, Compare, Everything, Field, InTrace, Node, Not
 from spanhouse_query.filters.comparison_grammar import ComparisonGrammar
+from spanhouse_query.filters.fields import FieldName
 from spanhouse_query.filters.grammar import FilterGrammar
 from spanhouse_query.filters.lexer import Token
 from spanhouse_query.filters.literals import EQUALITY, ORDER

@@ -7,37 +7,13 @@ b bool, x bytes, a list, k map). If the span lacks the field or attribute, the t
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from spanhouse_storage.span_columns import IS_ERROR
-
-from spanhouse_query.filters.ast import Attribute, Field, FieldName
+from spanhouse_query.filters.ast import Attribute, Field
+from spanhouse_query.filters.fields import COLUMNS, LIST_COLUMNS, FieldName
 from spanhouse_query.filters.literals import SEVERITIES
 from spanhouse_query.filters.log_keys import LEVEL_KEYS, MESSAGE_KEYS
 from spanhouse_query.filters.subject import LOG, SPAN, Subject
 from spanhouse_query.store_access.time_range import SENDERS_OF_RANGE
 
-OUTCOME = f"if({IS_ERROR}, 'error', status::String)"
-"""SQL for the status of a span, which is also `error` if it fails by its attributes."""
-COLUMNS: dict[FieldName, str] = {
-    "service": "service",
-    "operation": "name",
-    "kind": "kind",
-    "status": OUTCOME,
-    "sent_status": "status",
-    "status_message": "status_message",
-    "duration": "duration",
-    "trace_id": "trace_id",
-    "span_id": "span_id",
-    "parent_id": "parent_span_id",
-    "library": "scope_name",
-    "library_version": "scope_version",
-    "trace_state": "trace_state",
-}
-# Columns with a value for each event or link of the span.
-LIST_COLUMNS: dict[FieldName, str] = {
-    "event": "events.name",
-    "linked_trace_id": "links.trace_id",
-    "linked_span_id": "links.span_id",
-}
 SEVERITY_LEVEL = "intDiv(severity + 3, 4)"
 """SQL for the index of a log record's severity in SEVERITIES."""
 EVENT_NAME = """multiIf(event_name != '', event_name,

@@ -79,7 +79,7 @@ _ADVICE: dict[FindingType, tuple[str, str]] = {
     ),
     "too_many_peers": (
         "Too many external peers",
-        "Give hosts of one kind the same `service.peer.name` on their client spans, such as `webhooks`. Searches "
+        "Give hosts of one kind the same `server.service.name` on their client spans, such as `webhooks`. Searches "
         "still find each host by `server.address`.",
     ),
     "wrong_clock": ("Wrong clock", "Synchronize the clocks of the hosts with NTP, for example with chrony."),

@@ -4,24 +4,40 @@ import re
 from collections.abc import Mapping
 from typing import Literal, NamedTuple
 
-from spanhouse_storage.span_columns import HTTP_STATUS_KEYS, RPC_STATUS_KEYS
+from spanhouse_storage.conventions import (
+    DB_QUERY,
+    DB_SYSTEM,
+    HTTP_METHOD,
+    HTTP_STATUS,
+    MESSAGING_SYSTEM,
+    MODEL_PROVIDER,
+    OWN_ADDRESS,
+    OWN_PORT,
+    RPC_STATUS,
+    SERVER_ADDRESS,
+    SERVER_PORT,
+    SERVER_SERVICE,
+    URL,
+    URL_PATH,
+    first_value,
+)
 
 _KEYS = {
-    "method": ("http.request.method", "http.method"),
-    "url": ("url.full", "http.url"),
-    "path": ("url.path", "http.target", "http.path"),
-    "host": ("server.address", "http.host", "net.peer.name", "net.host.name"),
-    "port": ("server.port", "net.host.port", "net.peer.port"),
-    "peer": ("service.peer.name", "peer.service"),
+    "method": HTTP_METHOD,
+    "url": URL,
+    "path": (*URL_PATH, "http.path"),
+    "host": ("server.address", "http.host", *SERVER_ADDRESS, *OWN_ADDRESS),
+    "port": (*OWN_PORT, *SERVER_PORT),
+    "peer": SERVER_SERVICE,
     "rpc_service": ("rpc.service",),
     "rpc_method": ("rpc.method",),
-    "database": ("db.system.name", "db.system"),
-    "statement": ("db.query.text", "db.statement"),
-    "model": ("gen_ai.request.model", "gen_ai.provider.name", "gen_ai.system"),
-    "broker": ("messaging.system",),
+    "database": DB_SYSTEM,
+    "statement": DB_QUERY,
+    "model": ("gen_ai.request.model", *MODEL_PROVIDER),
+    "broker": MESSAGING_SYSTEM,
     "error": ("error.type",),
-    "rpc_status": RPC_STATUS_KEYS,
-    "status": (*HTTP_STATUS_KEYS, "db.response.status_code"),
+    "rpc_status": RPC_STATUS,
+    "status": (*HTTP_STATUS, "db.response.status_code"),
 }
 OPERATION_SQL = f"""mapApply((key, value) -> (key, substringUTF8(value, 1, 300)), mapFilter(
     (key, _) -> kind IN ('client', 'server') AND key IN {sum(_KEYS.values(), ())}, attributes))"""
@@ -56,7 +72,7 @@ def parse_operation(attributes: Mapping[str, str]) -> Operation:
         return Operation()
 
     def value(name: str) -> str:
-        return next(filter(None, map(attributes.get, _KEYS[name])), "")
+        return first_value(attributes, _KEYS[name])
 
     host, port, path = value("host"), value("port"), value("path")
     if url := _URL.match(value("url")):

@@ -8,7 +8,7 @@ from typing import NamedTuple
 import orjson
 from anyio import to_thread
 from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
-from spanhouse_storage.span_columns import IS_ERROR
+from spanhouse_storage.span_columns import ENVIRONMENT_SQL, IS_ERROR
 
 from spanhouse_query.instrumentation.operation import OPERATION_SQL, Operation, parse_operation
 from spanhouse_query.store_access.check_spans import AGENT_SERVICE
@@ -47,14 +47,13 @@ SELECT
     entry_type = 'remote', bitTest(sides, 5)
 FROM spans_v2 WHERE %s LIMIT {2 * MAX_SPANS}
 """
-_RESOURCES_SQL = """
+_RESOURCES_SQL = f"""
 SELECT
     id, max(attributes['service.version'] != '') AS has_version,
-    max(attributes['deployment.environment.name'] != '' OR attributes['deployment.environment'] != '')
-        AS has_environment,
+    max({ENVIRONMENT_SQL} != '') AS has_environment,
     max(attributes['telemetry.sdk.language'] = 'webjs'
         OR arrayExists(key -> match(key, '^(browser|device|android)[.]'), mapKeys(attributes))) AS is_device
-FROM resources WHERE tenant = {tenant:String} AND id IN (SELECT resource_id FROM spans_v2 WHERE %s)
+FROM resources WHERE tenant = {{tenant:String}} AND id IN (SELECT resource_id FROM spans_v2 WHERE %s)
 GROUP BY id
 """
 

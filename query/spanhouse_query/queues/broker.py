@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 import numpy as np
-from spanhouse_storage.span_columns import ENVIRONMENT_KEYS
+from spanhouse_storage.conventions import ENVIRONMENT
 
 from spanhouse_query.filters.formatting import format_value
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -110,7 +110,7 @@ async def _evaluate(context: RequestContext, metric: QueriedMetric, timeline: Ti
     if context.environment:
         # A broker whose metrics name no environment may serve any.
         value = format_value(context.environment, "string")
-        conditions = (f"(not {key} exists or {key} = {value})" for key in ENVIRONMENT_KEYS)
+        conditions = (f"(not {key} exists or {key} = {value})" for key in ENVIRONMENT)
         q += f" and {' and '.join(conditions)}"
     if queue is not None:
         names = ", ".join(format_value(key.name, "string") for key in _list_candidates(queue))

@@ -6,8 +6,9 @@ from collections.abc import Collection
 from functools import partial
 
 from spanhouse_calls.qualified_names import GUESSED_MARK, OTHER_KEY_MARK
+from spanhouse_storage.conventions import DESTINATION
 
-_NAME_KEYS = ("messaging.destination.name", "messaging.destination", "messaging.destination.template")
+_NAME_KEYS = (*DESTINATION, "messaging.destination.template")
 _NAMED_BY_SERVICE = re.compile(r"\(queue of (.+)\)")
 _quote = partial(json.dumps, ensure_ascii=False)
 

@@ -4,10 +4,10 @@ import re
 from collections import defaultdict
 from collections.abc import Collection, Iterable
 
-from spanhouse_calls.qualified_names import BROKER_MARK, NAMESPACE_MARK
+from spanhouse_calls.qualified_names import BROKER_MARK, BROKER_NAMESPACE_MARK, NAMESPACE_MARK
 
-# Values of `messaging.system` have many spellings, such as `aws_sqs` and `AmazonSQS`. Values without one of these
-# words may be a protocol or a framework, such as `jms` or `celery`, and so say nothing about the broker.
+# Values of `messaging.system.name` have many spellings, such as `aws.sqs` and `AmazonSQS`. Values without one of
+# these words may be a protocol or a framework, such as `jms` or `celery`, and so say nothing about the broker.
 _SYSTEMS = (
     "kafka|rabbitmq|activemq|rocketmq|pulsar|nats|redis|solace|ibmmq"
     "|sqs|sns|kinesis|servicebus|eventhubs|eventgrid|pubsub"
@@ -16,18 +16,24 @@ _QUEUE_WITH_BROKER = re.compile(rf"(.+)@((?:{_SYSTEMS})(?::.+)?)", re.DOTALL)
 
 
 def name_queues(stored_names: Iterable[str]) -> dict[str, str]:
-    """Return the shortest distinct name of each queue with a broker: `orders`, `orders@kafka` or `orders@kafka:eu`."""
+    """Return the shortest distinct name of each queue with a broker: `orders`, `orders@kafka` or `orders@kafka:eu`.
+
+    What follows the colon is the cluster, the namespace, or `cluster/namespace`, as far as these differ.
+    """
     queues = {stored: _parse_queue(stored) for stored in stored_names if BROKER_MARK in stored}
-    systems, clusters = defaultdict(set), defaultdict(set)
-    for name, system, cluster in queues.values():
+    systems, clusters, namespaces = defaultdict(set), defaultdict(set), defaultdict(set)
+    for name, system, cluster, namespace in queues.values():
         if system:
             systems[name].add(system)
         if system and cluster:
             clusters[name, system].add(cluster)
+        if system and namespace:
+            namespaces[name, system].add(namespace)
     display = {}
-    for stored, (name, system, cluster) in queues.items():
-        if cluster and len(clusters[name, system]) > 1:
-            display[stored] = f"{name}@{system}:{cluster}"
+    for stored, (name, system, cluster, namespace) in queues.items():
+        parts = ((cluster, clusters[name, system]), (namespace, namespaces[name, system]))
+        if place := "/".join(part for part, others in parts if part and len(others) > 1):
+            display[stored] = f"{name}@{system}:{place}"
         elif system and len(systems[name]) > 1:
             display[stored] = f"{name}@{system}"
         else:
@@ -61,8 +67,9 @@ def name_services(stored_names: Iterable[str], services: Collection[str], *, are
     return display
 
 
-def _parse_queue(stored_name: str) -> tuple[str, str, str]:
+def _parse_queue(stored_name: str) -> tuple[str, str, str, str]:
     name, _, broker = stored_name.rpartition(BROKER_MARK)
-    reported_system, _, cluster = broker.partition("/")
+    reported_system, _, place = broker.partition("/")
+    cluster, _, namespace = place.partition(BROKER_NAMESPACE_MARK)
     system = re.search(_SYSTEMS, re.sub("[^a-z]", "", reported_system.lower()))
-    return name, system[0] if system else "", cluster
+    return name, system[0] if system else "", cluster, namespace

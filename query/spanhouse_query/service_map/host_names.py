@@ -7,7 +7,7 @@ service map must show it on the edge to `stock`, and not as a call to an externa
 service with this name in this namespace, which may be called `stock`, `stock.shop` or `shop/stock`. If several fit
 equally well, it chooses none.
 
-If the client has named the namespace in `service.peer.namespace`, it follows the address after `NAMESPACE_MARK`.
+If the client has named the namespace in `server.service.namespace`, it follows the address after `NAMESPACE_MARK`.
 """
 
 import re

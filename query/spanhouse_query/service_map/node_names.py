@@ -1,6 +1,5 @@
 """Names of the nodes on the service map: which names are services, and how peers are displayed."""
 
-import re
 from collections import defaultdict
 from collections.abc import Iterable
 from dataclasses import replace
@@ -14,16 +13,13 @@ from spanhouse_calls.spans import DATABASE, EXTERNAL, MESSAGING, SERVICE, USER
 from spanhouse_storage.columns import Names
 
 from spanhouse_query.http_api.problems import not_found
+from spanhouse_query.service_map.database_addresses import identify_servers
 from spanhouse_query.service_map.database_conventions import earlier_name
 from spanhouse_query.service_map.equal_names import name_queues, name_services
 from spanhouse_query.service_map.peer_services import is_unanswered
 from spanhouse_query.store_access.reader import NodeNames, Reader
 
 _MAX_SUGGESTIONS = 5
-# Clients of these databases address the members of a cluster one by one.
-_CLUSTER_DATABASES = {"cassandra", "scylladb", "couchbase", "elasticsearch", "hbase", "mongodb", "opensearch"}
-_KUBERNETES_DOMAIN = re.compile(r"\.svc(\.cluster\.local)?\.?$")
-_STATEFUL_SET_MEMBER = re.compile(r"^(?P<set>[^.]+)-\d+\.(?P<service>(?P=set)\b.*)$")
 
 
 def resolve_nodes(edges: EdgeTable, node_names: NodeNames) -> EdgeTable:
@@ -77,12 +73,16 @@ def display_names(stored_names: Iterable[str], *, joins_unnamed: bool = True) ->
     joins_unnamed: whether a client without a namespace calls the only database at its address.
     """
     places = {full_name: _split_address(full_name) for full_name in sorted(stored_names)}
+    addresses = defaultdict(set)
+    for name, address in places.values():
+        addresses[_system(name)].add(address)
+    servers = {system: identify_servers(system, of_system) for system, of_system in addresses.items()}
     ids: dict[str, set[str]] = defaultdict(set)
     for name, address in places.values():
-        ids[name].add(_database_id(name, address))
+        ids[name].add(servers[_system(name)][address].id)
     by_name: dict[str, dict[str, list[str]]] = defaultdict(lambda: defaultdict(list))
     for full_name, (name, address) in places.items():
-        database, earlier = _database_id(name, address), earlier_name(name)
+        database, earlier = servers[_system(name)][address].id, earlier_name(name)
         # A client that reports no address may call any of them.
         has_both = earlier in ids and (not database or not ids[earlier].isdisjoint({database, ""}))
         by_name[earlier if has_both else name][database].append(full_name)
@@ -92,7 +92,7 @@ def display_names(stored_names: Iterable[str], *, joins_unnamed: bool = True) ->
     for name, databases in by_name.items():
         is_ambiguous = sum(map(bool, databases)) > 1
         for database, full_names in databases.items():
-            address = _short_address(places[full_names[0]][1])
+            address = servers[_system(name)][places[full_names[0]][1]].name
             display |= dict.fromkeys(full_names, f"{name}@{address}" if database and is_ambiguous else name)
     return display
 
@@ -135,19 +135,6 @@ def current_name(name: str, node_names: NodeNames) -> str:
 def _split_address(stored_name: str) -> tuple[str, str]:
     name, _, address = stored_name.rpartition("@")
     return (name, address) if name else (stored_name, "")
-
-
-def _database_id(name: str, address: str) -> str:
-    """Return the part of an address that the members of a cluster have in common. They differ only in numbers."""
-    short = _short_address(address)
-    return re.sub(r"\d+", "", short) if name.partition(":")[0] in _CLUSTER_DATABASES else short
-
-
-def _short_address(address: str) -> str:
-    """Return a host's address without its Kubernetes cluster domain and its number in a stateful set."""
-    address = _KUBERNETES_DOMAIN.sub("", address)
-    member = _STATEFUL_SET_MEMBER.match(address)
-    return member["service"] if member else address
 
 
 async def check_name(reader: Reader, name: str, present: Iterable[str]) -> None:

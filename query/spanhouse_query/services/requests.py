@@ -5,7 +5,7 @@ from dataclasses import replace
 from typing import Annotated, Any, Literal
 
 from pydantic import Field
-from spanhouse_storage.span_columns import CLIENT_ERROR, HAS_FAILED, IS_ENTRY, LIMITED_DURATION
+from spanhouse_storage.span_columns import HAS_FAILED, IS_ENTRY, LIMITED_DURATION
 
 from spanhouse_query.filters.span_filter import SpanFilter
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -30,7 +30,7 @@ _UNTIMED_VALUES = {
 }
 # The unclassified rows that red_1m would have if only one environment had sent spans.
 _FROM_SPANS = f"""
-    WITH {LIMITED_DURATION}::UInt64 AS took, {CLIENT_ERROR} AS client_error
+    WITH {LIMITED_DURATION}::UInt64 AS took
     SELECT
         toStartOfMinute(ts)::DateTime('UTC') AS start, service, name AS operation, kind, {IS_ENTRY}::Bool AS entry,
         count() AS spans, sum(adjusted_count) AS requests, sumIf(adjusted_count, {HAS_FAILED}) AS errors,

@@ -8,6 +8,7 @@ from pydantic import Field
 from spanhouse_runtime.units import SECOND_NS
 from spanhouse_storage.span_columns import ID_PLACEHOLDER, OTHER_NAMES
 
+from spanhouse_query.filters.operation_names import compare_operation, counts_once
 from spanhouse_query.filters.span_filter import SpanFilter, SpanKind, build_span_filter
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import EnvironmentParameter, RangeParameters, align_to_step
@@ -27,7 +28,9 @@ class SpanParameters(RangeParameters):
     services: list[str] = Field(
         [], max_length=1000, description="Only spans of these services. Repeat the parameter for each."
     )
-    operation: str | None = Field(None, description="Only spans with this name.")
+    operation: str | None = Field(
+        None, description="Only spans with this name, or the requests with it if their service has no such spans."
+    )
     operations: list[str] = Field(
         [], max_length=1000, description="Only spans with these names. Repeat the parameter for each."
     )
@@ -93,7 +96,9 @@ class SpanParameters(RangeParameters):
         conditions = [
             "r.start >= fromUnixTimestamp64Nano({from:Int64}, 'UTC')",
             *(["entry"] if self.entries_only else []),
-            *(f"{name} = {{{name}:String}}" for name in self.names),
+            *(f"{name} = {{{name}:String}}" for name in self.names if name != "operation"),
+            *([] if self.operation is None else [compare_operation("=", "{operation:String}", "operation")]),
+            *([counts_once("operation")] if self.operation and not self.entries_only else []),
             *self.list_conditions("service", "operation"),
         ]
         return " AND ".join(conditions)
@@ -120,7 +125,10 @@ class SpanParameters(RangeParameters):
 
     async def build_filter(self, reader: Reader, time_range: TimeRange, view: RequestView) -> SpanFilter:
         where = await build_span_filter(reader, time_range, operation=self.operation, kind=self.kind, q=self.q)
-        if conditions := self.list_conditions(view.service_of_span, "name"):
+        conditions = self.list_conditions(view.service_of_span, "name")
+        if self.operation and not self.entries_only:
+            conditions.append(counts_once("name"))
+        if conditions:
             where = replace(where, sql=" AND ".join([where.sql, *conditions]), parameters=where.parameters | self.lists)
         return view.of_spans(where, only_requests=self.entries_only)
 

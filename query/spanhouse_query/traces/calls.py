@@ -1,7 +1,4 @@
-"""The status code, peer, statement and path of the spans of a trace, which tell calls with the same name apart.
-
-The peer comes from attributes, because the spans of a file have no stored peer.
-"""
+"""The status code, peer, statement and path of the spans of a trace, which tell calls with the same name apart."""
 
 import re
 from collections.abc import Iterable, Mapping
@@ -10,49 +7,31 @@ from typing import NamedTuple
 
 import orjson
 from anyio import to_thread
-from spanhouse_storage.span_columns import START_NS
+from spanhouse_calls.qualified_names import without_qualifier
+from spanhouse_storage.conventions import (
+    DB_COLLECTION,
+    HTTP_STATUS,
+    RPC_STATUS,
+    SERVER_ADDRESS,
+    SERVER_PORT,
+    URL,
+    URL_PATH,
+    first_value,
+)
+from spanhouse_storage.span_columns import START_NS, first_attribute
 
 from spanhouse_query.filters.literals import KINDS
 from spanhouse_query.filters.values import Bindings
 from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.traces.database_tags import CALL_KEYS, NAMESPACE_KEYS, SYSTEM_SQL, find_system
+from spanhouse_query.traces.database_tags import CALL_KEYS, SYSTEM_SQL, find_system
 from spanhouse_query.traces.extent import MAX_SPANS, TraceExtent
 from spanhouse_query.traces.merged_spans import needs_merging, read_spans
-from spanhouse_query.traces.normalization import (
-    COLLECTION_KEYS,
-    DOCUMENTS,
-    MAX_LENGTH,
-    TEXT_KEYS,
-    normalize,
-    normalize_sql,
-)
+from spanhouse_query.traces.normalization import DOCUMENTS, MAX_LENGTH, TEXT_KEYS, normalize, normalize_sql
 from spanhouse_query.traces.stored_spans import StoredSpan
 
 # A failed call of gRPC can also have the HTTP status 200.
-_PROTOCOLS = {
-    "rpc.grpc.status_code": "gRPC",
-    "rpc.response.status_code": "RPC",
-    "rpc.status_code": "RPC",
-    "http.response.status_code": "HTTP",
-    "http.status_code": "HTTP",
-}
-_NAME_KEYS = (
-    "messaging.destination.template",
-    "messaging.destination.name",
-    "messaging.destination",
-    "service.peer.name",
-    "peer.service",
-)
-# Not the address of the connection, which can change between the attempts of one call.
-_HOST_KEYS = ("server.address", "net.peer.name", "peer.hostname")
-_PORT_KEYS = ("server.port", "net.peer.port")
-_URL_KEYS = ("url.full", "http.url")
-_PATH_KEYS = ("url.path", "http.target")
-_OTHER_PEER_KEYS = ("http.host", "rpc.service", "upstream_cluster")
-_KEYS = (
-    *(*_PROTOCOLS, *_NAME_KEYS, *_HOST_KEYS, *_PORT_KEYS, *_URL_KEYS, *_PATH_KEYS, *_OTHER_PEER_KEYS),
-    *(*CALL_KEYS, *NAMESPACE_KEYS, *COLLECTION_KEYS),
-)
+_PROTOCOLS = {key: "gRPC" if "grpc." in key else "RPC" for key in RPC_STATUS} | dict.fromkeys(HTTP_STATUS, "HTTP")
+_KEYS = (*_PROTOCOLS, *SERVER_ADDRESS, *SERVER_PORT, *URL, *URL_PATH, *CALL_KEYS, *DB_COLLECTION)
 _MAX_VALUE_LENGTH = 256
 # Python normalizes a statement far more slowly than ClickHouse, which in turn needs long to plan the query.
 _MAX_SPANS_IN_PYTHON = 100
@@ -78,19 +57,14 @@ type Calls = Mapping[str, Call]
 
 
 def calls_sql(where: str, bind: Bindings) -> str:
-    """Return an SQL query for the ids of the spans with the same kind, attributes and normalized statement."""
-
-    def first(keys: Iterable[str]) -> str:
-        values = ", ".join(f"attributes['{key}']" for key in keys)
-        return f"arrayFirst(v -> v != '', [{values}])"
-
+    """Return an SQL query for the ids of the spans with the same kind, peer, attributes and normalized statement."""
     return f"""
-SELECT groupArray(lower(hex(span_id))), kind, pairs, {normalize_sql("text", "system", bind)} AS statement
+SELECT groupArray(lower(hex(span_id))), kind, peer, pairs, {normalize_sql("text", "system", bind)} AS statement
 FROM
 (
     SELECT
-        span_id, kind, {SYSTEM_SQL} AS system,
-        toValidUTF8(substringUTF8({first(TEXT_KEYS)}, 1, {MAX_LENGTH})) AS text,
+        span_id, kind, peer, {SYSTEM_SQL} AS system,
+        toValidUTF8(substringUTF8({first_attribute(TEXT_KEYS)}, 1, {MAX_LENGTH})) AS text,
         arrayMap(
             key -> (key::String, substringUTF8(attributes[key], 1, {_MAX_VALUE_LENGTH})),
             arrayFilter(key -> key IN {_KEYS}, mapKeys(attributes))
@@ -100,8 +74,8 @@ FROM
     ORDER BY {START_NS}
     LIMIT {MAX_SPANS}
 )
-WHERE text != '' OR notEmpty(pairs)
-GROUP BY kind, pairs, statement
+WHERE text != '' OR peer != '' OR notEmpty(pairs)
+GROUP BY kind, peer, pairs, statement
 """
 
 
@@ -117,8 +91,8 @@ async def read_calls(context: RequestContext, extent: TraceExtent) -> Calls:
 
 def _parse_calls(lines: Iterable[bytes]) -> Calls:
     calls: dict[str, Call] = {}
-    for span_ids, kind, pairs, statement in map(orjson.loads, lines):
-        calls |= dict.fromkeys(span_ids, _describe(kind, dict(pairs), statement))
+    for span_ids, kind, peer, pairs, statement in map(orjson.loads, lines):
+        calls |= dict.fromkeys(span_ids, _describe(kind, peer, dict(pairs), statement))
     return calls
 
 
@@ -127,19 +101,19 @@ def calls_of(spans: Iterable[StoredSpan]) -> Calls:
     calls, normalize_once = {}, cache(normalize)
     for span in spans:
         attributes = dict(span.attributes.pairs)
-        statement = normalize_once(_first(attributes, TEXT_KEYS)[:MAX_LENGTH], find_system(attributes))
+        statement = normalize_once(first_value(attributes, TEXT_KEYS)[:MAX_LENGTH], find_system(attributes))
         values = {key: value[:_MAX_VALUE_LENGTH] for key, value in attributes.items()}
-        calls[span.span_id] = _describe(KINDS[span.kind], values, statement)
+        calls[span.span_id] = _describe(KINDS[span.kind], span.peer, values, statement)
     return calls
 
 
-def _describe(kind: str, attributes: Mapping[str, str], statement: str) -> Call:
+def _describe(kind: str, peer: str, attributes: Mapping[str, str], statement: str) -> Call:
     # The query of a document store need not name its collection.
     if find_system(attributes) in DOCUMENTS.systems:
-        statement = f"{_first(attributes, COLLECTION_KEYS)} {statement}".strip()
+        statement = f"{first_value(attributes, DB_COLLECTION)} {statement}".strip()
     if kind in ("server", "consumer"):
         return Call(status_code_of(attributes), "", statement, served_path=path_of(attributes))
-    return Call(status_code_of(attributes), _peer(attributes), statement, path_of(attributes))
+    return Call(status_code_of(attributes), _show_peer(peer, attributes), statement, path_of(attributes))
 
 
 def status_code_of(attributes: Mapping[str, str]) -> str:
@@ -149,21 +123,17 @@ def status_code_of(attributes: Mapping[str, str]) -> str:
 
 def path_of(attributes: Mapping[str, str]) -> str:
     """Return the path of a request without its query, which can contain secrets."""
-    url = _URL.match(_first(attributes, _URL_KEYS))
-    return url["path"] if url else _first(attributes, _PATH_KEYS).partition("?")[0]
+    url = _URL.match(first_value(attributes, URL))
+    return url["path"] if url else first_value(attributes, URL_PATH).partition("?")[0]
 
 
-def _peer(attributes: Mapping[str, str]) -> str:
-    if name := _first(attributes, _NAME_KEYS):
-        return name
-    address = _first(attributes, _HOST_KEYS)
-    if address and (port := _first(attributes, _PORT_KEYS)) not in ("", "80", "443"):
-        address += f":{port}"
-    if not address and (url := _URL.match(_first(attributes, _URL_KEYS))):
-        address = url["host"]
-    database = ":".join(filter(None, (find_system(attributes), _first(attributes, NAMESPACE_KEYS))))
-    return "@".join(filter(None, (database, address))) or _first(attributes, _OTHER_PEER_KEYS)
-
-
-def _first(attributes: Mapping[str, str], keys: Iterable[str]) -> str:
-    return next(filter(None, map(attributes.get, keys)), "")
+def _show_peer(stored_peer: str, attributes: Mapping[str, str]) -> str:
+    """Return the name of a peer. That of a host gets its port, behind which another program may listen."""
+    peer = without_qualifier(stored_peer).removesuffix("@")[:_MAX_VALUE_LENGTH]
+    address, port = first_value(attributes, SERVER_ADDRESS), first_value(attributes, SERVER_PORT)
+    if not address and (url := _URL.match(first_value(attributes, URL))):
+        address, _, port = url["host"].rpartition(":")
+    host = address.strip("[]")
+    if port in ("", "80", "443") or not host or peer.rpartition("@")[2] != host:
+        return peer
+    return f"{peer.removesuffix(host)}{address}:{port}"

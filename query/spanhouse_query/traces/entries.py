@@ -6,7 +6,7 @@ from typing import Any
 
 from pydantic import BaseModel, Field
 from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
-from spanhouse_storage.span_columns import KEY_INTERVAL, KEY_TIME, START_NS
+from spanhouse_storage.span_columns import KEY_INTERVAL, KEY_TIME, REQUEST_NAME, START_NS
 
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.traces.attribute_sample import MAX_VALUE_LENGTH
@@ -15,8 +15,7 @@ from spanhouse_query.traces.database_tags import CALL_KEYS
 from spanhouse_query.traces.extent import TraceExtent
 from spanhouse_query.traces.summaries import TraceSummary, extent_of
 
-# Django names some routes by their regular expression.
-_NAME_WITHOUT_ROUTE = re.compile(r"(?:HTTP )?(GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS|HTTP)(?P<pattern> \^.*)?")
+_METHOD = re.compile(r"(?:HTTP )?(GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS|HTTP)")
 # With this condition, nothing is read of the time between the traces.
 _IN_INTERVALS = f"{KEY_TIME} IN {{intervals:Array(UInt32)}}"
 _MAX_INTERVALS = 5_000
@@ -40,14 +39,14 @@ class TraceEntry(BaseModel):
     """The first server span of a trace."""
 
     service: str = Field(description="Name of the service.")
-    route: str = Field(description="Its name, such as `GET /items/{id}`. A mere method gets the route or the path.")
+    route: str = Field(description="The name of its request, such as `GET /items/{id}`. A mere method gets the path.")
     status_code: str = Field(description="Such as `HTTP 429` or `gRPC 14`, or an empty text.")
     is_root: bool = Field(description="Whether it is the root span.")
 
 
 def entries_sql(extent: TraceExtent, *, in_intervals: bool) -> str:
     return f"""
-SELECT trace_id, service, name, parent_span_id = toFixedString('', 8) AS is_root, attributes
+SELECT trace_id, service, {REQUEST_NAME} AS route, parent_span_id = toFixedString('', 8) AS is_root, attributes
 FROM spans_v2
 PREWHERE {extent.where} AND kind = 'server' AND {_IN_INTERVALS if in_intervals else "true"}
 ORDER BY is_root DESC, {START_NS}, duration DESC
@@ -95,10 +94,9 @@ def _intervals(traces: Sequence[TraceSummary]) -> list[int]:
 
 
 def _entry(row: Mapping[str, Any]) -> TraceEntry:
-    attributes, route = row["attributes"], row["name"]
-    if name := _NAME_WITHOUT_ROUTE.fullmatch(route):
-        target = (not name["pattern"] and attributes.get("http.route")) or path_of(attributes)
-        route = f"{name[1]} {target}" if target else route
+    attributes, route = row["attributes"], row["route"]
+    if (method := _METHOD.fullmatch(route)) and (target := attributes.get("http.route") or path_of(attributes)):
+        route = f"{method[1]} {target}"
     status_code = status_code_of(attributes)[:MAX_VALUE_LENGTH]
     return TraceEntry(
         service=row["service"], route=route[:MAX_VALUE_LENGTH], status_code=status_code, is_root=row["is_root"]

@@ -81,6 +81,7 @@ def _add_parts(span: StoredSpan, parts: Sequence[StoredSpan]) -> StoredSpan:
     return span._replace(
         name=next((record.name for record in records if record.name), ""),
         duration=next((record.duration for record in records if record.duration), 0),
+        peer=next((record.peer for record in records if record.peer), ""),
         marks=span.marks | max(record.marks & IMPLIED_FAILURE for record in records),
         status=worst.status,
         status_message=worst.status_message,

@@ -7,20 +7,18 @@ its own dialect, and keeps lists of different lengths apart.
 import re
 from dataclasses import dataclass
 
+from spanhouse_storage.conventions import DB_QUERY
 from spanhouse_storage.span_columns import STATEMENT_TAGS
 
 from spanhouse_query.filters.values import Bindings
 
 # The arguments of Redis lack the command, which is the name of the span.
 TEXT_KEYS = (
-    "db.query.text",
-    "db.statement",
+    *DB_QUERY,
     *(tag for tag in STATEMENT_TAGS if tag != "redis.args"),
     "db.query.summary",
 )
 """Attributes with the statement. The first one that is set counts, and otherwise the name of the span."""
-SYSTEM_KEYS = ("db.system.name", "db.system")
-COLLECTION_KEYS = ("db.collection.name", "db.mongodb.collection")
 
 MAX_LENGTH = 4096
 """Statements are grouped by at most so many characters."""

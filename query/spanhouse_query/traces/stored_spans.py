@@ -77,7 +77,7 @@ class StoredSpan(NamedTuple):
     start: start as reported, in nanoseconds since 1970.
     ts: start, or the arrival if the reported start was implausible.
     marks: bits that tell which parts of the span were corrected or truncated, and how it counts (`span_columns.py`).
-    parent_span_id: id of the parent, empty for a root span.
+    parent_span_id: id of the parent, empty for a root span. peer: what it calls, as `spanhouse_calls` reads it.
     """
 
     trace_id: str
@@ -102,6 +102,7 @@ class StoredSpan(NamedTuple):
     dropped_attributes: int
     dropped_events: int
     dropped_links: int
+    peer: str
 
     @property
     def is_error(self) -> bool:
@@ -110,7 +111,7 @@ class StoredSpan(NamedTuple):
 
 
 _COMMON_COLUMNS = """hex(trace_id), toUnixTimestamp64Nano(ts), hex(span_id), hex(parent_span_id), service, name, kind,
-    duration, status, resource_id, scope_name, scope_version, attributes, attribute_types, flags"""
+    duration, status, resource_id, scope_name, scope_version, attributes, attribute_types, flags, peer"""
 _LINKS = """arrayMap(
         l -> (hex(l.1), hex(l.2), l.trace_state, l.attributes, l.attribute_types, l.dropped_attributes, l.flags),
         links)"""
@@ -219,7 +220,7 @@ def _group_by_trace(lines: list[bytes]) -> defaultdict[str, list[bytes]]:
 
 def _span(rare_columns: list[str], *row: Any) -> StoredSpan:
     trace_id, ts, span_id, parent, service, name, kind, duration, status, resource_id, *rest = row
-    scope_name, scope_version, attributes, types, flags, *rare_values = rest
+    scope_name, scope_version, attributes, types, flags, peer, *rare_values = rest
     rare: dict[str, Any] = _DEFAULTS | dict(zip(rare_columns, rare_values, strict=True))
     start = ts + rare["clock_offset"]
     scope_attributes = TypedAttributes(rare["scope_attributes"] or [], rare["scope_attribute_types"])
@@ -246,6 +247,7 @@ def _span(rare_columns: list[str], *row: Any) -> StoredSpan:
         rare["dropped_attributes"],
         rare["dropped_events"],
         rare["dropped_links"],
+        peer,
     )
 
 

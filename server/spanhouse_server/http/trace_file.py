@@ -39,7 +39,7 @@ def _respond(parameters: TraceFileParameters) -> Response:
         if isinstance(error, PayloadTooLarge):  # its advice is for senders
             raise body_too_large(f"{reason.partition(';')[0]}; split it") from None
         raise invalid_body(reason) from None
-    answer = describe_file(request.resource_spans, parameters.trace_id, warning)
+    answer = describe_file(request, parameters.trace_id, warning)
     return Response(answer, media_type="application/json")
 
 

@@ -1,4 +1,4 @@
-"""`spanhouse-run`, the server's Python code and its native module give equal results."""
+"""`spanhouse-run`, the server's native module and a simple implementation give equal results."""
 
 import json
 import random
@@ -9,13 +9,14 @@ import yaml
 from spanhouse_collector.privacy.geo import GeoFile
 from spanhouse_collector.privacy.messages import MessageCensor
 from spanhouse_collector.privacy.policy import PrivacyPolicy
+from spanhouse_collector.privacy.rewriting import Rewriter
 from spanhouse_collector.signals import LOGS, METRICS, TRACES
 from spanhouse_instrumentation.privacy.censor import censor_attributes
 from spanhouse_instrumentation.privacy.rules import Rules
 from spanhouse_instrumentation.privacy.rules_parser import parse_rules
 from spanhouse_storage import engine, native
 
-from tests.collector.privacy import random_requests
+from tests.collector.privacy import random_requests, reference
 from tests.collector.privacy.otlp_values import (
     KEY,
     create_rewriter,
@@ -44,14 +45,14 @@ def as_lists(value):
 
 
 @pytest.mark.parametrize("vector", VECTORS)
-def test_vectors(vector, implementation):
+def test_vectors(vector):
     rules = json.dumps(vector["rules"])
     assert repr(rewrite_attributes(rules, vector["sent"])) == repr(vector["stored"])
     assert repr(send_with_spanhouse_run(rules, vector["sent"])) == repr(vector["stored"])
 
 
 @pytest.mark.slow
-def test_server_equals_spanhouse_run_for_random_rules_and_values(implementation):
+def test_server_equals_spanhouse_run_for_random_rules_and_values():
     for seed in range(random_requests.SEEDS):
         generator = random.Random(seed)
         rules = json.dumps(random_requests.create_rules(generator))
@@ -64,12 +65,12 @@ def test_server_equals_spanhouse_run_for_random_rules_and_values(implementation)
 
 @pytest.mark.slow
 @pytest.mark.parametrize("signal", [TRACES, LOGS, METRICS], ids=lambda signal: signal.name)
-def test_native_module_equals_python_for_random_requests(signal, monkeypatch, tmp_path):
+def test_native_module_equals_python_for_random_requests(signal, tmp_path):
 
     path = tmp_path / "privacy.yaml"
     geo_file = GeoFile(write_mmdb(tmp_path / "geo.mmdb"))
 
-    def rewrite_all():
+    def rewrite_all(rewrite):
         for seed in range(random_requests.SEEDS):
             generator = random.Random(seed)
             rules = random_requests.create_rules(generator) + random_requests.create_server_rules(generator)
@@ -77,20 +78,17 @@ def test_native_module_equals_python_for_random_requests(signal, monkeypatch, tm
             path.write_text(json.dumps(rules))
             (rewriter,) = PrivacyPolicy(path, is_strict=seed % 3 == 0, key=KEY, geo_file=geo_file).rewriters("default")
             body = random_requests.create_request(generator, signal).SerializeToString()
-            result = rewriter.rewrite(signal, body)
-            assert rewriter.rewrite(signal, body) == result, "a repeated request would not be recognized"
+            result = rewrite(rewriter, signal, body)
+            assert rewrite(rewriter, signal, body) == result, "a repeated request would not be recognized"
             yield signal.request_type.FromString(result.body), result.hits, result.has_fewer_items
 
-    with monkeypatch.context() as patch:
-        patch.delattr(MessageCensor, "request")  # so that Python cannot take over a whole request
-        native_results = list(rewrite_all())
-    monkeypatch.setattr(native, "is_available", lambda: False)
-    for seed, (native_result, python_result) in enumerate(zip(native_results, rewrite_all(), strict=True)):
+    results = zip(rewrite_all(Rewriter.rewrite), rewrite_all(reference.rewrite), strict=True)
+    for seed, (native_result, python_result) in enumerate(results):
         assert native_result == python_result, seed
 
 
 @pytest.mark.slow
-def test_native_module_equals_python_for_random_json_lines(monkeypatch, tmp_path):
+def test_native_module_equals_python_for_random_json_lines(tmp_path):
     path, cases = tmp_path / "privacy.yaml", []
     geo_file = GeoFile(write_mmdb(tmp_path / "geo.mmdb"))
     for seed in range(random_requests.SEEDS):
@@ -100,16 +98,11 @@ def test_native_module_equals_python_for_random_json_lines(monkeypatch, tmp_path
         (rewriter,) = PrivacyPolicy(path, is_strict=seed % 3 == 0, key=KEY, geo_file=geo_file).rewriters("default")
         records = [record(random_requests.create_json_line(generator)) for _ in range(20)]
         cases.append((rewriter, logs_request({"shop": records}).SerializeToString()))
-    with monkeypatch.context() as patch:
-        patch.delattr(MessageCensor, "request")
-        native_results = [rewriter.rewrite(LOGS, body) for rewriter, body in cases]
-    monkeypatch.setattr(native, "is_available", lambda: False)
     for seed, (rewriter, body) in enumerate(cases):
-        assert native_results[seed] == rewriter.rewrite(LOGS, body), seed
+        assert rewriter.rewrite(LOGS, body) == reference.rewrite(rewriter, LOGS, body), seed
 
 
 def test_native_module_changes_members_of_a_json_line_without_python(monkeypatch):
-    monkeypatch.delattr(MessageCensor, "request")
     monkeypatch.delattr(MessageCensor, "body")
     rules = "[{drop: user.email}, {mask: pins}, {hash: id}, {scrub: '*'}]"
     line = '{"user": {"email": "al@shop.example", "age": 7}, "pins": [1, null], "id": 7, "ms": 1.50, "msg": "a\\n"}\n'

@@ -45,7 +45,7 @@ def locate(policy, address="192.0.2.1"):
     return apply(policy, {"client.address": address})
 
 
-def test_forms_of_addresses_are_located(create_policy, implementation):
+def test_forms_of_addresses_are_located(create_policy):
     policy = create_policy()
     for address in ("192.0.2.1", "192.0.2.1:443", "::ffff:192.0.2.1", "192.0.2.0/24", "ipv4:192.0.2.1:5", "/192.0.2.1"):
         assert locate(policy, address) == BAVARIA, address
@@ -54,41 +54,41 @@ def test_forms_of_addresses_are_located(create_policy, implementation):
         assert locate(policy, address) == TOKYO, address
 
 
-def test_first_known_address_of_a_list_counts(create_policy, implementation):
+def test_first_known_address_of_a_list_counts(create_policy):
     policy = create_policy()
     addresses = ["unknown", "10.0.0.1", "198.51.100.1", "192.0.2.1"]
     for value in (addresses, ", ".join(addresses), [",".join(addresses)]):
         assert locate(policy, value) == BRAZIL, value
 
 
-def test_unknown_values_are_removed(create_policy, implementation, caplog):
+def test_unknown_values_are_removed(create_policy, caplog):
     policy = create_policy()
     for value in ("10.0.0.1", "::1", "192.0.2.999", "192.0.2.1.example", "", "ä" * 999, 7, True, b"a", {"a": 1}, None):
         assert locate(policy, value) == {}, value
     assert caplog.messages == []
 
 
-def test_order_of_names_decides_between_addresses(create_policy, implementation):
+def test_order_of_names_decides_between_addresses(create_policy):
     policy = create_policy()
     assert apply(policy, {"proxy": "192.0.2.1", "client": {"address": "198.51.100.1"}}) == {"client": {}} | BRAZIL
     assert apply(policy, {"client.address": "198.51.100.1", "proxy": "192.0.2.1"}) == BRAZIL
     assert apply(policy, {"client.address": "10.0.0.1", "proxy": "192.0.2.1"}) == BAVARIA
 
 
-def test_location_of_the_sender_stays(create_policy, implementation):
+def test_location_of_the_sender_stays(create_policy):
     assert apply(create_policy(), {"client.address": "192.0.2.1", COUNTRY: "FR"}) == {COUNTRY: "FR"}
 
 
-def test_rules_apply_to_the_new_attributes(create_policy, implementation):
+def test_rules_apply_to_the_new_attributes(create_policy):
     assert locate(create_policy(f"- geo: client.address\n- drop: {REGION}")) == {COUNTRY: "DE"}
 
 
 @pytest.mark.slow
-def test_rule_comes_before_the_preset(create_policy, implementation):
+def test_rule_comes_before_the_preset(create_policy):
     assert locate(create_policy("- geo: client.*", is_strict=True)) == BAVARIA
 
 
-def test_each_span_and_event_has_its_own_location(create_policy, implementation):
+def test_each_span_and_event_has_its_own_location(create_policy):
     first = span(attributes={"proxy": "192.0.2.1"})
     first.events.add(attributes=encode_attributes({"client.address": "198.51.100.1"}))
     first.status.message = "proxy=203.0.113.1"
@@ -108,14 +108,14 @@ def test_each_span_and_event_has_its_own_location(create_policy, implementation)
         ("client_address=192.0.2.1:443 status=200", {}, "status=200"),
     ],
 )
-def test_log_record_gets_the_location(create_policy, implementation, body, attributes, expected):
+def test_log_record_gets_the_location(create_policy, body, attributes, expected):
     logs = logs_request({"web": [record(body, attributes=attributes)]})
     result = rewrite(create_policy().configured_rewriter("shop"), LOGS, logs)
     (stored,) = result.resource_logs[0].scope_logs[0].log_records
     assert (decode(stored.body), decode_attributes(stored.attributes)) == (expected, BAVARIA)
 
 
-def test_points_of_a_region_are_added(create_policy, implementation):
+def test_points_of_a_region_are_added(create_policy):
     addresses = ("192.0.2.1", "192.0.2.2", "198.51.100.1")
     points = [{"as_int": 2, "attributes": encode_attributes({"proxy": address})} for address in addresses]
     metrics = metrics_request({"web": [{"name": "visits", "sum": {"data_points": points}}]})
@@ -146,7 +146,7 @@ def test_layouts_of_vendors_are_read(create_policy, layout, expected):
     assert locate(create_policy(networks=NETWORKS | {"192.0.2.0/24": layout})) == expected
 
 
-def test_replaced_file_changes_known_addresses(create_policy, implementation, tmp_path):
+def test_replaced_file_changes_known_addresses(create_policy, tmp_path):
     policy = create_policy()
     assert locate(policy) == BAVARIA
     write_mmdb(tmp_path / "geo.mmdb", {"192.0.2.0/24": {"country": "BR"}})

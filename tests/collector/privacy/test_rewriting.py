@@ -19,8 +19,6 @@ from tests.collector.privacy.otlp_values import (
     rewrite_span,
 )
 
-pytestmark = pytest.mark.usefixtures("implementation")
-
 MARKER = "marker@shop.example"
 
 

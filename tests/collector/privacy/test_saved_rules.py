@@ -52,7 +52,7 @@ async def test_rules_stay_after_an_outage_or_an_old_or_invalid_answer(tmp_path, 
     assert actions(policy) == ["drop"]
 
 
-async def test_collector_without_a_geo_file_still_removes_addresses(tmp_path, caplog, implementation):
+async def test_collector_without_a_geo_file_still_removes_addresses(tmp_path, caplog):
     policy, saved_rules = follower(tmp_path, revision(1, "- geo: a"))
     await saved_rules.load()
 

@@ -20,8 +20,6 @@ from tests.collector.privacy.strict_texts import HARMLESS, PERSONAL
 from tests.support.logs import logs_request, record
 from tests.support.spans import CLIENT, SERVER, request, span
 
-pytestmark = pytest.mark.usefixtures("implementation")
-
 
 @pytest.fixture(scope="module")
 def strict():

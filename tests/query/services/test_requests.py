@@ -4,8 +4,6 @@ import json
 import re
 
 import pytest
-from spanhouse_storage.regex_routes import simplify_request_name
-from spanhouse_storage.span_columns import REQUEST_NAME
 
 from tests.support import request_kinds as kinds
 from tests.support.clock import NOW
@@ -98,15 +96,7 @@ def test_regular_expression_gives_a_readable_name_and_still_selects_its_request(
         for matcher in (f"span_name={old}", f"request={old}", f"request=~{pattern}", f"request={new}"):
             selector = f"spanhouse_service_requests_total{{{matcher}}}"
             assert query(service, tenant, selector, "service") == {"web": 1}, matcher
-        assert get("traces", q=f"operation = {old}")["total"] == 1
-
-
-def test_sql_and_python_name_requests_as_rollups_do(service):
-    for route, readable in REGEX_ROUTES.items():
-        text = f"unhex('{route.encode().hex()}')"
-        row = f"SELECT 'server' AS kind, 0 AS marks, 'GET ' || {text} AS name, map('http.route', {text}) AS attributes"
-        name = service.store.rows(f"SELECT {REQUEST_NAME} AS request FROM ({row})")[0]["request"]
-        assert (name or f"GET {route}") == simplify_request_name(f"GET {route}") == f"GET {readable}"
+        assert [get("traces", q=f"operation = {name}")["total"] for name in (old, new)] == [1, 1]
 
 
 def test_nested_server_span_gives_its_route_to_the_request(service, tenant, get):

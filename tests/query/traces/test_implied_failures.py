@@ -99,7 +99,7 @@ def test_file_and_store_agree_on_the_failed_spans(service, tenant):
     service.feed([export], tenant=tenant)
 
     stored = service.get(f"/api/v1/traces/{root.trace_id.hex()}", {"view": "columns"}, tenant=tenant)
-    opened = json.loads(describe_file(export.resource_spans, None, ""))
+    opened = json.loads(describe_file(export.SerializeToString(), None, ""))
 
     assert opened["trace"]["columns"] == stored
     assert opened["traces"][0]["errors"] == sum(stored["failed"]) > stored["status"].count(2)

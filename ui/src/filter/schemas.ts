@@ -44,7 +44,7 @@ export const SPAN_SCHEMA: FilterSchema = {
   attributesPath: "/api/v1/attributes",
   fields: {
     service: { description: "Name of the service", operators: TEXT_OPERATORS },
-    operation: { description: "Name of the span", operators: TEXT_OPERATORS },
+    operation: { description: "Name of the span or its request", operators: TEXT_OPERATORS },
     duration: { description: "Duration of the span", operators: NUMBER_OPERATORS, values: SUGGESTED_DURATIONS },
     status: { description: "Status of the span", operators: EQUALITY_OPERATORS, values: ["error", "ok", "unset"] },
     kind: {

@@ -1,3 +1,4 @@
+import { CODE_FILE, CODE_LINE, firstValue } from "../conventions";
 import { ExternalLink, FrameLink } from "./frame-link";
 import { findFrame } from "./frames";
 import { useLinkTemplates } from "./templates";
@@ -25,8 +26,8 @@ function ValueWithFrames({ name, text, values }: Props) {
   const templates = useLinkTemplates();
   if (name.endsWith(".stacktrace")) return <StackTrace text={text} values={values} />;
   if (name === "spanhouse.profile.location") return <FrameLink location={text} resource={values} />;
-  if (name !== "code.file.path" && name !== "code.filepath") return <>{text}</>;
-  const line = String(values["code.line.number"] ?? values["code.lineno"] ?? 1);
+  if (!CODE_FILE.includes(name)) return <>{text}</>;
+  const line = String(firstValue(values, CODE_LINE) ?? 1);
   return <ExternalLink link={frameLink(templates, { file: text, line }, values)} text={text} />;
 }
 

@@ -1,5 +1,6 @@
 /** Builds links from URL templates. The server accepts only templates with a harmless scheme and a fixed host. */
 import type { LinkTemplate } from "../api/schemas";
+import { REVISION } from "../conventions";
 import type { Frame } from "./frames";
 
 /** Attributes by key, including those of the resource. */
@@ -11,7 +12,7 @@ export interface Link {
 }
 
 const PLACEHOLDER = /\{([\w./-]+)\}/g;
-const REVISION_KEYS = ["vcs.ref.head.revision", "vcs.repository.ref.revision", "git.commit.sha", "service.version"];
+const REVISION_KEYS = [...REVISION, "git.commit.sha", "service.version"];
 const DOT_SEGMENT = /^[^?#]*\/(\.|%2e){1,2}([/?#]|$)/i;
 const ABSOLUTE_PATH = /^(\/|[a-z]:\/)/i;
 /** On Windows, the slash before the drive is no part of the path. */

@@ -1,6 +1,7 @@
 /** The environment that the URL selects for all pages. */
 import { computed } from "@preact/signals";
 
+import { ENVIRONMENT } from "../conventions";
 import { parameter, pathSegments } from "./location";
 
 const PAGES = ["", "services", "map", "logs", "errors", "explain", "databases", "queues"];
@@ -28,5 +29,5 @@ export function environmentParameter(path: string): { environment?: string } {
 /** Return the filter condition for an environment, or "" for all. */
 export function environmentCondition(name = environment.value): string {
   const value = JSON.stringify(name);
-  return name && `(resource."deployment.environment.name" = ${value} or resource."deployment.environment" = ${value})`;
+  return name && `(${ENVIRONMENT.map((key) => `resource."${key}" = ${value}`).join(" or ")})`;
 }

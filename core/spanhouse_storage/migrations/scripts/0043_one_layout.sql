@@ -1,3 +1,72 @@
+-- The native module fills these columns. Stored spans get them from their own attributes whenever they are read or
+-- merged, so nothing is rewritten now. The expressions repeat outcome.rs, requests.rs and routes.rs of release 0.6.0.
+-- They see no other spans, so a GraphQL operation keeps its name instead of giving it to the request around it.
+ALTER TABLE spans_v2
+    ADD COLUMN IF NOT EXISTS client_error UInt16 DEFAULT multiIf(
+        kind != 'server', 0,
+        match(if(attributes['http.response.status_code'] != '', attributes['http.response.status_code'], attributes['http.status_code']), '^4[0-9][0-9]$'),
+            toUInt16OrZero(if(attributes['http.response.status_code'] != '', attributes['http.response.status_code'], attributes['http.status_code'])),
+        transform(
+            upper(multiIf(
+                attributes['rpc.response.status_code'] != '', attributes['rpc.response.status_code'],
+                attributes['rpc.grpc.status_code'] != '', attributes['rpc.grpc.status_code'],
+                attributes['rpc.status_code'])),
+            ['3', 'INVALID_ARGUMENT', '5', 'NOT_FOUND', '6', 'ALREADY_EXISTS', '7', 'PERMISSION_DENIED', '8',
+                'RESOURCE_EXHAUSTED', '9', 'FAILED_PRECONDITION', '10', 'ABORTED', '11', 'OUT_OF_RANGE', '16',
+                'UNAUTHENTICATED'],
+            [400, 400, 404, 404, 409, 409, 403, 403, 429, 429, 400, 400, 409, 409, 400, 400, 401, 401],
+            0)) CODEC(ZSTD(1)),
+    ADD COLUMN IF NOT EXISTS request LowCardinality(String) DEFAULT multiIf(
+        kind IN ('client', 'producer'), '',
+        attributes['graphql.operation.type'] != '' OR attributes['graphql.operation.name'] != '',
+            trimBoth(concat(lower(attributes['graphql.operation.type']), ' ', attributes['graphql.operation.name'])),
+        startsWith(name, 'GraphQL Query'), name::String,
+        kind != 'server' OR bitTest(marks, 4), '',
+        NOT (match(name, '^(HTTP )?[A-Z]+$') OR match(name, '^(HTTP )?[A-Z]+ /') AND NOT endsWith(attributes['http.route'], '*')
+            OR name = concat(extract(name::String, '^(?:HTTP )?([A-Z]+)'), ' ', attributes['http.route'])), '',
+        match(attributes['http.route'], '^\\^|\\$$|\\\\Z$|\\(\\?P?<|(?:^|/)\\([.\\[\\\\]'),
+            concat(extract(name::String, '^(?:HTTP )?([A-Z]+)'), ' /', replaceRegexpAll(
+                replaceRegexpAll(
+                    attributes['http.route'],
+                    '(?:\\((?:\\?P?<(\\w+)>)?(?:\\\\.|\\[(?:\\\\.|[^\\\\\\]])*\\]|[^()\\[\\\\]|\\((?:\\\\.|\\[(?:\\\\.|[^\\\\\\]])*\\]|[^()\\[\\\\]|\\((?:\\\\.|\\[(?:\\\\.|[^\\\\\\]])*\\]|[^()\\[\\\\]|\\((?:\\\\.|\\[(?:\\\\.|[^\\\\\\]])*\\]|[^()\\[\\\\])*\\))*\\))*\\))*\\)|\\[(?:\\\\.|[^\\\\\\]])*\\]|\\\\[dwS]|\\.[*+])(?:[?*+]|\\{[\\d,]+\\})*',
+                    '{\\1}'),
+                '^\\^?/|\\\\Z|[$?\\\\^]', '')),
+        endsWith(name, attributes['http.route']), '',
+        concat(extract(name::String, '^(?:HTTP )?([A-Z]+)'), ' ', attributes['http.route']));
+
+ALTER TABLE important_spans
+    ADD COLUMN IF NOT EXISTS client_error UInt16 DEFAULT multiIf(
+        kind != 'server', 0,
+        match(if(attributes['http.response.status_code'] != '', attributes['http.response.status_code'], attributes['http.status_code']), '^4[0-9][0-9]$'),
+            toUInt16OrZero(if(attributes['http.response.status_code'] != '', attributes['http.response.status_code'], attributes['http.status_code'])),
+        transform(
+            upper(multiIf(
+                attributes['rpc.response.status_code'] != '', attributes['rpc.response.status_code'],
+                attributes['rpc.grpc.status_code'] != '', attributes['rpc.grpc.status_code'],
+                attributes['rpc.status_code'])),
+            ['3', 'INVALID_ARGUMENT', '5', 'NOT_FOUND', '6', 'ALREADY_EXISTS', '7', 'PERMISSION_DENIED', '8',
+                'RESOURCE_EXHAUSTED', '9', 'FAILED_PRECONDITION', '10', 'ABORTED', '11', 'OUT_OF_RANGE', '16',
+                'UNAUTHENTICATED'],
+            [400, 400, 404, 404, 409, 409, 403, 403, 429, 429, 400, 400, 409, 409, 400, 400, 401, 401],
+            0)) CODEC(ZSTD(1)),
+    ADD COLUMN IF NOT EXISTS request LowCardinality(String) DEFAULT multiIf(
+        kind IN ('client', 'producer'), '',
+        attributes['graphql.operation.type'] != '' OR attributes['graphql.operation.name'] != '',
+            trimBoth(concat(lower(attributes['graphql.operation.type']), ' ', attributes['graphql.operation.name'])),
+        startsWith(name, 'GraphQL Query'), name::String,
+        kind != 'server' OR bitTest(marks, 4), '',
+        NOT (match(name, '^(HTTP )?[A-Z]+$') OR match(name, '^(HTTP )?[A-Z]+ /') AND NOT endsWith(attributes['http.route'], '*')
+            OR name = concat(extract(name::String, '^(?:HTTP )?([A-Z]+)'), ' ', attributes['http.route'])), '',
+        match(attributes['http.route'], '^\\^|\\$$|\\\\Z$|\\(\\?P?<|(?:^|/)\\([.\\[\\\\]'),
+            concat(extract(name::String, '^(?:HTTP )?([A-Z]+)'), ' /', replaceRegexpAll(
+                replaceRegexpAll(
+                    attributes['http.route'],
+                    '(?:\\((?:\\?P?<(\\w+)>)?(?:\\\\.|\\[(?:\\\\.|[^\\\\\\]])*\\]|[^()\\[\\\\]|\\((?:\\\\.|\\[(?:\\\\.|[^\\\\\\]])*\\]|[^()\\[\\\\]|\\((?:\\\\.|\\[(?:\\\\.|[^\\\\\\]])*\\]|[^()\\[\\\\]|\\((?:\\\\.|\\[(?:\\\\.|[^\\\\\\]])*\\]|[^()\\[\\\\])*\\))*\\))*\\))*\\)|\\[(?:\\\\.|[^\\\\\\]])*\\]|\\\\[dwS]|\\.[*+])(?:[?*+]|\\{[\\d,]+\\})*',
+                    '{\\1}'),
+                '^\\^?/|\\\\Z|[$?\\\\^]', '')),
+        endsWith(name, attributes['http.route']), '',
+        concat(extract(name::String, '^(?:HTTP )?([A-Z]+)'), ' ', attributes['http.route']));
+
 -- The steps in one_layout/ have moved the rows of these tables.
 DROP TABLE IF EXISTS all_spans;
 DROP TABLE IF EXISTS edge_minutes SYNC SETTINGS max_table_size_to_drop = 0;

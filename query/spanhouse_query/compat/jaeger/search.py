@@ -2,6 +2,8 @@
 
 from functools import partial
 
+from spanhouse_storage.conventions import SCOPE_NAME, SCOPE_VERSION
+
 from spanhouse_query.compat.jaeger.answers import JaegerServiceSummary, JaegerTraceSummary
 from spanhouse_query.compat.jaeger.parameters import FindTracesParameters
 from spanhouse_query.filters.ast import And, Attribute, Compare, Field, Node, Or, Scope
@@ -22,10 +24,8 @@ _FIELD_TAGS = {
     **{("span.kind", kind): Compare(Field("kind"), "=", kind) for kind in KINDS},
 }
 _TEXT_FIELDS = {
-    "otel.scope.name": Field("library"),
-    "otel.scope.version": Field("library_version"),
-    "otel.library.name": Field("library"),
-    "otel.library.version": Field("library_version"),
+    **dict.fromkeys(SCOPE_NAME, Field("library")),
+    **dict.fromkeys(SCOPE_VERSION, Field("library_version")),
     "otel.status_description": Field("status_message"),
     "w3c.tracestate": Field("trace_state"),
     "event": Field("event"),

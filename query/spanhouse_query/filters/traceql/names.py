@@ -3,7 +3,8 @@
 import re
 
 from spanhouse_query.filter_error import FilterError
-from spanhouse_query.filters.ast import Attribute, Field, FieldName, Scope
+from spanhouse_query.filters.ast import Attribute, Field, Scope
+from spanhouse_query.filters.fields import FieldName
 from spanhouse_query.filters.lexer import Token
 from spanhouse_query.filters.traceql.strings import parse_go_string
 

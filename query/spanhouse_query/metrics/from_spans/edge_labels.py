@@ -100,5 +100,5 @@ async def warn_of_rare_peers(
         for labels in compress(rare, is_selected):
             add_warning(
                 f'the service "{labels["client"]}" calls more than {MAX_PEERS} external peers, so calls to the '
-                f'selected server may count as server="{OTHER_PEERS}"; group its peers with service.peer.name'
+                f'selected server may count as server="{OTHER_PEERS}"; group its peers with server.service.name'
             )

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 import numpy as np
 from spanhouse_calls.rollup_tables import EdgeTier
 from spanhouse_runtime.units import MILLISECOND_NS, MINUTE_NS, SECOND_NS, ceil_div
-from spanhouse_storage.span_columns import CLIENT_ERROR, HAS_FAILED, IS_NESTED_SERVER
+from spanhouse_storage.span_columns import HAS_FAILED, IS_NESTED_SERVER, REQUEST_NAME
 
 from spanhouse_query.filters.span_filter import MAX_DURATION, SpanFilter
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -37,10 +37,10 @@ _SPAN_LABELS = {
     "span_kind": f"concat('SPAN_KIND_', if({IS_NESTED_SERVER}, 'INTERNAL', upper(kind::String)))",
     # Tempo's metrics count the status as it was sent, also that of a nested SERVER span.
     "status_code": "if(status = 'error' OR bitTest(marks, 5), 'STATUS_CODE_ERROR', 'STATUS_CODE_UNSET')",
-    "code": f"toString({CLIENT_ERROR})",
+    "code": "toString(client_error)",
 }
-# Spans lack the name of their request, so a selector with the label `request` finds no exemplars.
 _RESERVED_LABELS = _SPAN_LABELS | {
+    "request": f"{REQUEST_NAME}::String",
     "span_kind": "concat('SPAN_KIND_', upper(kind::String))",
     "status_code": f"if({HAS_FAILED}, 'STATUS_CODE_ERROR', 'STATUS_CODE_UNSET')",
     "environment": f"""(
@@ -160,7 +160,7 @@ async def _read_spans(
     if metric.is_of_connector:
         labels = {name: _CONNECTOR_LABELS[name] for name in (*selected.labels, *own_names)}
     if view := selected.view:
-        labels = {name: _RESERVED_LABELS[name] for name in (*names, "environment")}
+        labels = {name: _RESERVED_LABELS[name] for name in (*selected.labels, *own_names)}
         labels["service"] = f"{view.service_of_span}::String"
         where = view.of_spans(where, only_requests=metric.is_of_requests)
     condition, parameters = build_condition({name: f"label_{name}" for name in labels}, alternatives)

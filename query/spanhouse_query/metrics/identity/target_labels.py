@@ -2,6 +2,8 @@
 
 from collections.abc import Mapping
 
+from spanhouse_storage.conventions import FAAS_INSTANCE
+
 from spanhouse_query.store_access.check_spans import AGENT_SERVICE
 from spanhouse_query.store_access.reader import Reader
 
@@ -13,7 +15,7 @@ AGENT_JOB = AGENT_SERVICE
 HOST = f"if({JOB} = '{AGENT_JOB}', attributes['host.name'], '')"
 
 # Attributes that identify where a process runs, most specific first.
-_LOCATIONS = ("k8s.pod.name", "faas.instance", "container.id", "host.name", "host.id")
+_LOCATIONS = ("k8s.pod.name", *FAAS_INSTANCE, "container.id", "host.name", "host.id")
 _PID = "process.pid"
 _LOCATION = f"arrayFirst(v -> v != '', arrayMap(k -> attributes[k], {list(_LOCATIONS)}))"
 _PROCESS = f"arrayStringConcat(arrayFilter(v -> v != '', [{_LOCATION}, attributes['{_PID}']]), ':')"

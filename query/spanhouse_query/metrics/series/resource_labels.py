@@ -7,6 +7,7 @@ Prometheus that promotes no attributes.
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
 
+from spanhouse_storage.conventions import ENVIRONMENT, POD_VOLUME
 from spanhouse_storage.service_names import find_service
 
 from spanhouse_query.metrics.series.prometheus_names import label_name
@@ -15,8 +16,7 @@ from spanhouse_query.store_access.ownership import find_environment
 
 _ATTRIBUTES = (
     *(f"service.{key}" for key in ("name", "namespace", "instance.id", "version", "criticality")),
-    "deployment.environment.name",
-    "deployment.environment",
+    *ENVIRONMENT,
     "host.name",
     "host.id",
     "container.name",
@@ -24,7 +24,7 @@ _ATTRIBUTES = (
     *(f"k8s.{kind}.name" for kind in ("cluster", "namespace", "node", "pod", "container")),
     *(f"k8s.{kind}.name" for kind in ("deployment", "replicaset", "statefulset", "daemonset", "job", "cronjob")),
     "k8s.pod.uid",
-    "k8s.volume.name",
+    *POD_VOLUME,
     "k8s.persistentvolumeclaim.name",
     "k8s.container.status.last_terminated_reason",
     *(f"postgresql.{kind}.name" for kind in ("database", "schema", "table", "index")),

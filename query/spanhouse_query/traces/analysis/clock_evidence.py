@@ -8,12 +8,17 @@ import math
 import re
 from typing import NamedTuple
 
-from spanhouse_storage.span_columns import HTTP_STATUS_KEYS, RPC_STATUS_KEYS
+from spanhouse_storage.conventions import (
+    DESTINATION,
+    HTTP_METHOD,
+    HTTP_STATUS,
+    MESSAGING_SYSTEM,
+    RPC_STATUS,
+    RPC_SYSTEM,
+)
 
 from spanhouse_query.traces.analysis.tree import Span, SpanTree
 
-_RPC_SYSTEM = ("rpc.system", "rpc.system.name")
-_HTTP_METHOD = ("http.request.method", "http.method")
 # Not 101, after which a stream begins, and not 202, which accepts work for later.
 _FINAL_SUCCESS = re.compile(r"(?!202)[23]\d\d")
 # Workflow engines and job queues connect a call such as `StartActivity` to the span that later does the work.
@@ -68,12 +73,12 @@ def _is_response(client: Span, server: Span) -> bool:
     if server.follows_parent or _is_asynchronous(client) or _is_asynchronous(server):
         return False
     # The call went to a service that passed the work on, such as a task queue.
-    if client.attribute(*_RPC_SYSTEM) and server.attribute(*_HTTP_METHOD) and not server.attribute(*_RPC_SYSTEM):
+    if client.attribute(*RPC_SYSTEM) and server.attribute(*HTTP_METHOD) and not server.attribute(*RPC_SYSTEM):
         return False
-    if status := client.attribute(*HTTP_STATUS_KEYS):
-        return bool(_FINAL_SUCCESS.fullmatch(status)) and server.attribute(*HTTP_STATUS_KEYS) in ("", status)
-    if client.attribute(*_HTTP_METHOD) or (client.attribute(*RPC_STATUS_KEYS) and server.attribute(*RPC_STATUS_KEYS)):
-        return server.attribute(*HTTP_STATUS_KEYS) != "202"
+    if status := client.attribute(*HTTP_STATUS):
+        return bool(_FINAL_SUCCESS.fullmatch(status)) and server.attribute(*HTTP_STATUS) in ("", status)
+    if client.attribute(*HTTP_METHOD) or (client.attribute(*RPC_STATUS) and server.attribute(*RPC_STATUS)):
+        return server.attribute(*HTTP_STATUS) != "202"
     return not _STARTS_WORK.search(client.operation)
 
 
@@ -81,13 +86,13 @@ def _has_failed(client: Span) -> bool:
     """Recognize also timeouts and cancellations for which an instrumentation does not set the status."""
     if client.is_error or client.message or client.attribute("error.type"):
         return True
-    return client.attribute(*RPC_STATUS_KEYS) not in ("", "0", "OK")
+    return client.attribute(*RPC_STATUS) not in ("", "0", "OK")
 
 
 def _is_asynchronous(span: Span) -> bool:
     return (
-        bool(span.attribute("messaging.system", "messaging.destination.name", "messaging.destination"))
+        bool(span.attribute(*MESSAGING_SYSTEM, *DESTINATION))
         or span.attribute("faas.trigger") not in ("", "http")
-        or span.attribute(*_RPC_SYSTEM) == "aws-api"
+        or span.attribute(*RPC_SYSTEM) == "aws-api"
         or span.attribute("network.transport") == "udp"
     )

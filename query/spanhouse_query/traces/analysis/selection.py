@@ -11,10 +11,10 @@ from spanhouse_runtime.units import ceil_div
 from spanhouse_query.filters import parse_search
 from spanhouse_query.filters.ast import Attribute, Node, names_in
 from spanhouse_query.filters.ast import Field as SpanField
+from spanhouse_query.filters.fields import OUTCOME
 from spanhouse_query.filters.formatting import format_name
 from spanhouse_query.filters.nested_values import shown_value
 from spanhouse_query.filters.span_filter import SpanFilter, SpanKind, build_span_filter
-from spanhouse_query.filters.values import OUTCOME
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import EnvironmentParameter, RangeParameters
 from spanhouse_query.store_access.reader import Meta

@@ -6,10 +6,18 @@ from dataclasses import dataclass, field, replace
 
 import orjson
 from anyio import to_thread
+from spanhouse_storage.conventions import (
+    DESTINATION,
+    HTTP_METHOD,
+    HTTP_STATUS,
+    MESSAGING_SYSTEM,
+    RPC_STATUS,
+    RPC_SYSTEM,
+)
 from spanhouse_storage.span_columns import START_NS
 
+from spanhouse_query.filters.fields import OUTCOME
 from spanhouse_query.filters.span_filter import MAX_DURATION
-from spanhouse_query.filters.values import OUTCOME
 from spanhouse_query.http_api.problems import not_found
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.traces.analysis.span_hosts import RESOURCE_HOSTS_SQL, SPAN_HOSTS, SpanHosts
@@ -31,15 +39,14 @@ FROM spans_v2
 WHERE %s
 """
 # What `clock_evidence` and `span_hosts` need. OpenTracing's reference FOLLOWS_FROM is stored as a link.
+_CALL_KEYS = (
+    *("error.type", "faas.trigger", "network.transport"),
+    *(*HTTP_METHOD, *HTTP_STATUS, *RPC_SYSTEM, *RPC_STATUS, *MESSAGING_SYSTEM, *DESTINATION),
+)
 _CALL_DETAILS_SQL = f"""
 SELECT
     lower(hex(trace_id)) AS trace, resource_id, lower(hex(span_id)) AS span, {SPAN_HOSTS} AS hosts,
-    mapFilter((key, _) -> kind IN ('client', 'server') AND key IN (
-        'error.type', 'faas.trigger', 'http.method', 'http.request.method', 'http.response.status_code',
-        'http.status_code', 'messaging.destination', 'messaging.destination.name', 'messaging.system',
-        'network.transport', 'rpc.grpc.status_code', 'rpc.response.status_code', 'rpc.status_code', 'rpc.system',
-        'rpc.system.name'
-    ), attributes) AS call_attributes,
+    mapFilter((key, _) -> kind IN ('client', 'server') AND key IN {_CALL_KEYS}, attributes) AS call_attributes,
     attributes['opentracing.ref_type'] = 'follows_from' OR arrayExists(
         link -> hex(link.span_id) = hex(parent_span_id) AND link.attributes['opentracing.ref_type'] != 'child_of', links
     ) AS follows_parent

@@ -25,7 +25,9 @@ from spanhouse_query.filters.ast import (
 )
 from spanhouse_query.filters.comparisons import operation
 from spanhouse_query.filters.compile import ATTRIBUTE_MAPS, StoredAttributes, compile_filter
+from spanhouse_query.filters.fields import TEXT_COLUMNS
 from spanhouse_query.filters.log_lines import sent_line_sql
+from spanhouse_query.filters.operation_names import compare_operation
 from spanhouse_query.filters.text_search import (
     contains_text,
     encoded_text_pattern,
@@ -44,10 +46,7 @@ type Filters = Mapping[str, Node]
 SUBJECTS = {"traces": SPAN, "logs": LOG}
 
 # SQL for all texts of a span or log record besides attributes, and for its maps of attributes with their types.
-_SPAN_TEXTS = (
-    "arrayConcat([name, service, status_message, trace_state, scope_name, scope_version, scope_schema_url], "
-    "events.name, links.trace_state)"
-)
+_SPAN_TEXTS = f"arrayConcat([{', '.join(TEXT_COLUMNS)}], events.name, links.trace_state)"
 _LINE = sent_line_sql(otherwise="''")
 _LOG_TEXTS = f"[body, {_LINE}, service, event_name, severity_text, scope_name, scope_version]"
 _SPAN_MAPS = [", ".join(columns) for columns in ATTRIBUTE_MAPS.values()]
@@ -196,10 +195,15 @@ def _in_names(bind: Bindings, node: Node) -> str:
             marks = bind(f"{BROKER_MARK}|{NAMESPACE_MARK}")  # their words come from Spanhouse, not from the data
             unmarked = f"replaceRegexpAll(x, {marks}, char(31))"
             return f"arrayExists(x -> match({unmarked}, {bind(encoded_text_pattern(text))}), {names})"
-        case Compare(Field("service" | "operation" as name), operator, value):
-            return f"ifNull({operation(f'{name}_name', operator, bind(value))}, false)"
-        case In(Field("service" | "operation" as name), values):
-            return f"has({bind(list(values), 'Array(String)')}, {name}_name)"
+        case Compare(Field("service"), operator, value):
+            return f"ifNull({operation('service_name', operator, bind(value))}, false)"
+        case Compare(Field("operation"), operator, value):
+            return f"ifNull({compare_operation(operator, bind(value), 'operation_name', 'request_name')}, false)"
+        case In(Field("service"), values):
+            return f"has({bind(list(values), 'Array(String)')}, service_name)"
+        case In(Field("operation"), values):
+            names = bind(list(values), "Array(String)")
+            return f"(has({names}, operation_name) OR request_name != '' AND has({names}, request_name))"
     return NOTHING
 
 

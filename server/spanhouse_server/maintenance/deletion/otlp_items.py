@@ -9,11 +9,15 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
+from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
+from opentelemetry.proto.trace.v1.trace_pb2 import Span
 from spanhouse_query.filters.ast import And, Attribute, Compare, Contains, Everything, Exists, Field, In, Node, Not, Or
 from spanhouse_query.filters.literals import SEVERITIES
 from spanhouse_query.filters.text_search import encoded_text_pattern
-from spanhouse_query.traces.files.outcome import fails_by_attributes
+from spanhouse_storage.frame import encode_frame
 from spanhouse_storage.service_names import SERVICE_KEYS, find_service
+from spanhouse_storage.span_columns import IMPLIED_FAILURE
+lazy from spanhouse_native import SpanRow, read_spans
 
 _KINDS = dict(enumerate(("unspecified", "internal", "server", "client", "producer", "consumer")))
 _STATUSES = {1: "ok", 2: "error"}
@@ -47,10 +51,11 @@ class Item:
         if signal == "traces":
             owners += [("span", item), *(("event", e) for e in item.events), *(("link", link) for link in item.links)]
             texts += [item.trace_state, *(link.trace_state for link in item.links)]
+            stored = _convert_alone(item)
             fields |= {
-                "operation": [item.name],
+                "operation": [item.name, *filter(None, [stored.request])],
                 "kind": [_KINDS.get(item.kind, "unspecified")],
-                "status": [_STATUSES.get(item.status.code, "unset"), *["error"] * fails_by_attributes(item)],
+                "status": [_STATUSES.get(item.status.code, "unset"), *["error"] * bool(stored.marks & IMPLIED_FAILURE)],
                 "status_message": [item.status.message],
                 "duration": [str(max(0, item.end_time_unix_nano - item.start_time_unix_nano))],
                 "parent_id": [item.parent_span_id.hex().zfill(16)],
@@ -108,6 +113,15 @@ class Item:
                 yield from (name.key, *texts)
             elif name.name in ("operation", "status_message", "event"):
                 yield from texts
+
+
+def _convert_alone(span: Span) -> SpanRow:
+    """Return a span as it would be stored without the others of its request, also if its ids are invalid."""
+    request = ExportTraceServiceRequest(resource_spans=[{"scope_spans": [{"spans": [span]}]}])
+    request.DiscardUnknownFields()
+    request.resource_spans[0].scope_spans[0].spans[0].MergeFrom(Span(trace_id=b"1" * 16, span_id=b"1" * 8))
+    _, (row,) = read_spans(encode_frame("", 0, request.SerializeToString()))
+    return row
 
 
 def search(pattern: str, data: bytes) -> bool:

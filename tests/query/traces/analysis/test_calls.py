@@ -73,7 +73,7 @@ def test_path_of_a_call_has_no_query(analyse):
 def test_file_has_the_same_repeated_calls_as_the_stored_trace(analyse):
     spans = calls_in_sequence(values for values, _ in CONVENTIONS * 5)
 
-    answer = json.loads(describe_file(request({"web": spans}).resource_spans, None, ""))
+    answer = json.loads(describe_file(request({"web": spans}).SerializeToString(), None, ""))
 
     repeated = answer["trace"]["analysis"]["repeated"]
     assert [(row["peer"], row["statement"]) for row in repeated] == [call[1:] for _, call in CONVENTIONS]

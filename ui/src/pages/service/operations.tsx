@@ -8,6 +8,7 @@ import { Card } from "../../components/card";
 import { Name } from "../../components/name";
 import { matchesSearch } from "../../components/search-field";
 import { type Column, Table } from "../../components/table";
+import { spanFilter } from "../../filter/conditions";
 import { link } from "../../state/location";
 import { isLive, range } from "../../state/range";
 import type { Queue } from "../queues/types";
@@ -16,7 +17,6 @@ import { ListFilters, NoMatches, matchesMark } from "../services/list-filters";
 import { type Marked, markRows, someErrorsMarks } from "../services/marks";
 import { type QueueMark, useQueueMarks } from "../services/queue-marks";
 import { findTargets } from "./call-targets";
-import { operationFilter } from "./operation-filter";
 import { shownState } from "./service-health";
 import { viewLink } from "./views";
 
@@ -85,10 +85,10 @@ export function OperationList(props: Props) {
 }
 
 /** A table for each role that has rows. */
-function Sections({ service, operations, rows, limit }: Props & { rows: readonly Row[]; limit: number }) {
+function Sections({ service, rows, limit }: Props & { rows: readonly Row[]; limit: number }) {
   // All tables get the same columns, so that their numbers line up.
   const nameLength = rows.reduce((max, row) => Math.max(max, markedLength(`${row.operation} ${row.targets}`, row.marks)), 0);
-  const columns = createColumns(service, operations, nameLength);
+  const columns = createColumns(service, nameLength);
   return (
     <div class="stack">
       {SECTIONS.map((section) => {
@@ -124,8 +124,10 @@ function rowKey({ kind, operation }: Row): string {
   return `${kind} ${operation}`;
 }
 
-function createColumns(service: string, operations: readonly Operation[], nameLength: number): Column<Row>[] {
-  const filter = (row: Row, minDuration: number | null = null) => operationFilter(service, row, operations, minDuration);
+function createColumns(service: string, nameLength: number): Column<Row>[] {
+  // A request can have its name from an inner span of another kind.
+  const filter = ({ operation, kind, span_names }: Row, minDuration: number | null = null) =>
+    spanFilter(service, { operation, minDuration, ...(span_names.includes(operation) && { kind }) });
   const { columns, percentile, q } = numberColumns(filter);
   return [
     {

@@ -1,10 +1,11 @@
 /** Says why a span counts as failed although it has no status. */
+import { HTTP_STATUS, RPC_STATUS } from "../../conventions";
 import { type OtlpSpan, attributeText } from "./otlp";
 
 /** Attributes that can fail a span, with the values that do. The most telling one comes first. */
-const SIGNS: [key: string, values: RegExp][] = [
-  ["http.response.status_code", /^5\d\d$/],
-  ["http.status_code", /^5\d\d$/],
+const SIGNS: (readonly [key: string, values: RegExp])[] = [
+  ...HTTP_STATUS.map((key) => [key, /^5\d\d$/] as const),
+  ...RPC_STATUS.map((key) => [key, /^(?!0$|OK$)./i] as const),
   ["error.type", /./],
   ["error", /^true$/i],
 ];

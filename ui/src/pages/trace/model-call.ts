@@ -1,5 +1,6 @@
 /** Collects what a span, its events and its log records say about a model, an agent or a tool. */
 import type { LogRecord } from "../../api/schemas";
+import { INPUT_TOKENS, MODEL_PROVIDER, OUTPUT_TOKENS } from "../../conventions";
 import { type Fields, type Message, decode, field, isFields, readMessage, readMessages } from "./messages";
 import { toList, toText, toolCall, toolResult } from "./messages";
 import { type OtlpSpan, attributeValues } from "./otlp";
@@ -17,12 +18,12 @@ export interface ModelCall {
 /** The current name of OpenTelemetry comes first, and those of OpenInference last. */
 const FACTS = {
   Model: ["gen_ai.response.model", "gen_ai.request.model", "llm.model_name", "embedding.model_name", "reranker.model_name"],
-  Provider: ["gen_ai.provider.name", "gen_ai.system", "llm.provider", "llm.system"],
+  Provider: [...MODEL_PROVIDER, "llm.provider", "llm.system"],
   Agent: ["gen_ai.agent.name"],
   Tool: ["gen_ai.tool.name"],
-  "Input tokens": ["gen_ai.usage.input_tokens", "gen_ai.usage.prompt_tokens", "llm.token_count.prompt"],
+  "Input tokens": [...INPUT_TOKENS, "llm.token_count.prompt"],
   "Cached input tokens": ["gen_ai.usage.cache_read.input_tokens", "llm.token_count.prompt_details.cache_read"],
-  "Output tokens": ["gen_ai.usage.output_tokens", "gen_ai.usage.completion_tokens", "llm.token_count.completion"],
+  "Output tokens": [...OUTPUT_TOKENS, "llm.token_count.completion"],
   "Reasoning tokens": ["gen_ai.usage.reasoning.output_tokens", "llm.token_count.completion_details.reasoning"],
   "Finish reason": ["gen_ai.response.finish_reasons", "llm.finish_reason"],
 };

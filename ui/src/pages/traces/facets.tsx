@@ -1,13 +1,14 @@
 import { useAttributes } from "../../analyze/choices";
+import { ENVIRONMENT, HTTP_STATUS } from "../../conventions";
 import { Facet } from "../../facets/facet";
 import { Facets } from "../../facets/facets";
 
 export function SpanFacets({ q }: { q: string }) {
   const common = { signal: "spans", selection: { q } } as const;
   const names = new Set(useAttributes("spans").data?.attributes.map(({ name }) => name));
-  const conventional = (current: string, former: string) => (names.has(former) && !names.has(current) ? former : current);
-  const statusCode = conventional("http.response.status_code", "http.status_code");
-  const environment = conventional("deployment.environment.name", "deployment.environment");
+  const conventional = (keys: string[]) => keys.find((key) => names.has(key)) ?? keys[0]!;
+  const statusCode = conventional(HTTP_STATUS);
+  const environment = conventional(ENVIRONMENT);
   return (
     <Facets {...common}>
       <Facet {...common} title="Status" name="status" isOpen />

@@ -6,6 +6,7 @@ from typing import Any
 
 import anyio
 from spanhouse_runtime.units import DAY_S, HOUR_S, MINUTE_S, SECOND_NS
+from spanhouse_storage.conventions import CLIENT_ADDRESS
 from spanhouse_storage.span_columns import HAS_FAILED, IS_ENTRY, first_attribute
 
 from spanhouse_query.errors.exceptions import GROUP_ID, read_groups
@@ -40,7 +41,7 @@ WHERE %s
 GROUP BY service, type, message, frames
 ORDER BY count() DESC LIMIT 1000
 """
-_CLIENT = first_attribute(("enduser.id", "user.id", "session.id", "client.address", "http.client_ip"))
+_CLIENT = first_attribute(("enduser.id", "user.id", "session.id", *CLIENT_ADDRESS))
 _CLIENTS_SQL = f"""
 SELECT uniqExactIf({_CLIENT} AS client, {HAS_FAILED}) AS failed, uniqExact(client) AS total
 FROM spans_v2 WHERE %s AND (%s) AND {IS_ENTRY} AND client != ''

@@ -2,11 +2,12 @@ import { ANALYZE_PATH, type Analysis, MIN_PAUSE_MS } from "../../../analyze/quer
 import { type Fetch, useLoad } from "../../../api/query";
 import { Chart } from "../../../components/chart";
 import { ErrorNotice } from "../../../components/query-content";
+import { POD_VOLUME, firstValue, toLabels } from "../../../conventions";
 import { environment } from "../../../state/environment";
 import { range, selectTimeRange } from "../../../state/range";
 import { type PromqlSeries, queryRange } from "../../dashboards/panels/promql";
 import { unitFormat } from "../../dashboards/panels/units";
-import { type StorageMeasure, storageMeasures } from "./storage-queries";
+import { DEVICE_LABELS, type StorageMeasure, storageMeasures } from "./storage-queries";
 
 /** Their names are in the URL of each query. */
 const MAX_HOSTS = 50;
@@ -79,7 +80,8 @@ async function loadCharts({ service, q, isNarrowed, maxLines }: Props, fetch: Fe
 function withoutBindMounts(series: PromqlSeries[]): PromqlSeries[] {
   const byDevice = new Map<unknown, PromqlSeries>();
   for (const line of series.toSorted((a, b) => lineName(b).length - lineName(a).length)) {
-    const { host_name, nodename, system_device, device = system_device } = line.labels;
+    const { host_name, nodename } = line.labels;
+    const device = firstValue(line.labels, DEVICE_LABELS);
     byDevice.set(device?.startsWith("/dev/") ? `${host_name ?? nodename} ${device}` : line, line);
   }
   return [...byDevice.values()];
@@ -87,6 +89,6 @@ function withoutBindMounts(series: PromqlSeries[]): PromqlSeries[] {
 
 function lineName({ labels }: PromqlSeries): string {
   const owner = labels.k8s_pod_name ?? labels.instance ?? labels.host_name ?? labels.nodename;
-  const place = labels.k8s_volume_name ?? labels.mountpoint ?? labels.system_filesystem_mountpoint ?? labels.path;
+  const place = firstValue(labels, [...toLabels(POD_VOLUME), "mountpoint", "system_filesystem_mountpoint", "path"]);
   return [owner, place].filter(Boolean).join(" ");
 }

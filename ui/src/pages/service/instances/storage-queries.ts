@@ -1,4 +1,5 @@
 /** PromQL for the storage of a service: of its process or pod if these report it, and otherwise of its hosts. */
+import { POD_VOLUME, SYSTEM_DEVICE, toLabels } from "../../../conventions";
 
 export interface StorageMeasure {
   title: string;
@@ -9,12 +10,13 @@ export interface StorageMeasure {
 }
 
 const PROCESS = "k8s_pod_name, host_name, instance";
-const VOLUME = "k8s_pod_name, k8s_volume_name";
-const FILE_SYSTEM = "host_name, device, system_device, mountpoint, system_filesystem_mountpoint";
+const VOLUME = ["k8s_pod_name", ...toLabels(POD_VOLUME)].join(", ");
+export const DEVICE_LABELS = ["device", ...toLabels(SYSTEM_DEVICE)];
+const FILE_SYSTEM = `host_name, ${DEVICE_LABELS.join(", ")}, mountpoint, system_filesystem_mountpoint`;
 const ON_HOSTS = 'host_name=~"$hosts", host_name!=""';
 /** The operations of partitions and logical volumes also count for their disks. Those of zram reach no disk. */
 const PARTS_OF_DISKS = "(dm-|md|loop|bcache|drbd|zd|zram).*|([hsv]|xv)d[a-z]+[0-9]+|.*[0-9]p[0-9]+";
-const ON_DISKS = `device!~"${PARTS_OF_DISKS}", system_device!~"${PARTS_OF_DISKS}"`;
+const ON_DISKS = DEVICE_LABELS.map((label) => `${label}!~"${PARTS_OF_DISKS}"`).join(", ");
 const VIRTUAL_TYPES = ".*tmpfs|ramfs|rootfs|devfs|efivarfs|.*overlay.*|.*squash.*|iso9660";
 
 const firstOf = (...sources: string[]) => sources.map((source) => `(${source})`).join(" or on () ");

@@ -10,6 +10,7 @@ import { ErrorNotice, QueryContent } from "../../../components/query-content";
 import { RedCharts } from "../../../components/red-charts";
 import { matchesSearch, SearchField, searchText } from "../../../components/search-field";
 import { serviceColour } from "../../../components/service-colour";
+import { FAAS_INSTANCE } from "../../../conventions";
 import { joinConditions, spanFilter } from "../../../filter/conditions";
 import { formatTime, plural } from "../../../format";
 import { range } from "../../../state/range";
@@ -20,7 +21,7 @@ import { RuntimeCharts } from "./runtime-charts";
 import { StorageCharts } from "./storage-charts";
 
 /** The attribute with the most values identifies instances. Names come first, because ids are often random. */
-const INSTANCE_KEYS = ["k8s.pod.name", "host.name", "service.instance.id", "faas.instance", "container.id"];
+const INSTANCE_KEYS = ["k8s.pod.name", "host.name", "service.instance.id", ...FAAS_INSTANCE, "container.id"];
 const SHARED_KEYS = [
   { title: "Zone", key: "cloud.availability_zone" },
   { title: "Version", key: "service.version" },
