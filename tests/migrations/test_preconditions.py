@@ -46,11 +46,11 @@ def assert_refusal(server, user, message):
 
 def test_missing_privileges_are_named(tmp_path, last_release):
     users = {
-        "limited": grants("GRANT ALL ON *.*", "REVOKE DROP TABLE, CREATE VIEW ON *.*"),
+        "limited": grants("GRANT ALL ON *.*", "REVOKE DROP TABLE, INSERT ON *.*"),
         "blind": grants("GRANT ALL ON default.*", "GRANT TABLE ENGINE ON *"),
     }
     with earlier_server(tmp_path, last_release, **users) as server:
-        assert_refusal(server, "limited", "GRANT DROP TABLE, CREATE VIEW ON `default`")
+        assert_refusal(server, "limited", "GRANT INSERT, DROP TABLE ON `default`")
         assert_refusal(server, "blind", "GRANT SELECT ON system.parts")
 
 
@@ -69,22 +69,23 @@ def test_rows_that_the_migration_cannot_see_are_not_left_behind(tmp_path, last_r
 
 
 def test_hidden_spans_do_not_move_to_a_table_without_their_row_policy(tmp_path, last_release):
-    with earlier_server(tmp_path, last_release, guest=policies("spans")) as server:
+    with earlier_server(tmp_path, last_release, guest=policies("spans"), ordinary="") as server:
+        assert_refusal(server, "ordinary", "GRANT SHOW ROW POLICIES ON `default`")
         assert_refusal(server, "default", "first create these row policies on spans_v2 too, with the same names: guest")
 
 
 def test_migration_needs_room_for_two_days(tmp_path, last_release, mount):
     disk = tmp_path / "disk"
-    mount(disk, "size=200m")
+    mount(disk, "size=300m")
     with earlier_server(disk, last_release) as server, server.open() as store:
         use_former_key(store)
-        insert_spans(store, 6000, days=6, size=8000)
+        insert_spans(store, 12_000, days=6, size=8000)
         with (disk / "other").open("wb") as other:
-            os.posix_fallocate(other.fileno(), 0, shutil.disk_usage(disk).free - 10 * MIB)
-        assert_refusal(server, "default", r"needs 1\d MiB of free space on the disk default")
+            os.posix_fallocate(other.fileno(), 0, shutil.disk_usage(disk).free - 15 * MIB)
+        assert_refusal(server, "default", r"needs \d\d MiB of free space on the disk default")
 
-        os.truncate(disk / "other", (disk / "other").stat().st_size - 15 * MIB)  # half of what the spans take
+        os.truncate(disk / "other", (disk / "other").stat().st_size - 25 * MIB)  # half of what the spans take
         migrate(store)
 
         check_schema(store)
-        assert store.rows("SELECT count() AS spans FROM spans_v2") == [{"spans": 6002}]
+        assert store.rows("SELECT count() AS spans FROM spans_v2") == [{"spans": 12_002}]
