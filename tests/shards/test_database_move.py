@@ -174,3 +174,13 @@ def test_unsafe_move_is_refused(shards, store, old):
         old.command(sql)
     store.command("INSERT INTO leases (name, epoch, holder, claim) SELECT 'alerting', 1, 'query-1', 8")
     assert "query-1 has run alerting on the new database" in error_of("old")
+
+
+def test_values_from_a_default_of_the_old_table_are_moved(store, old):
+    old.command("ALTER TABLE spans_v2 DROP COLUMN request")
+    old.command("INSERT INTO spans_v2 (tenant, ts, name) VALUES ('t', now(), 'GET')")
+    old.command("ALTER TABLE spans_v2 ADD COLUMN request LowCardinality(String) DEFAULT concat(name, ' /cart')")
+
+    move_database(store, "old")
+
+    assert store.rows("SELECT request FROM spans_v2") == [{"request": "GET /cart"}]

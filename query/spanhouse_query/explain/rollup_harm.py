@@ -85,7 +85,7 @@ async def _read_groups(
     context: RequestContext, question: Question, view: RequestView, time_range: TimeRange
 ) -> _Groups:
     red = view.of_rollups(select_red_source(time_range, context.settings.retention, context.reader.now))
-    selection = {"services": sorted(question.services), "operation": question.operation or ""}
+    selection = {"services": sorted(question.services), "operation": question.operation or "", "from": time_range.start}
     sql = f"SELECT * EXCEPT histogram FROM ({_GROUPS_SQL % red.sql})"
     return {
         (row["service"], row["name"]): _Requests(

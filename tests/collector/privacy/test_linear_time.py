@@ -14,8 +14,8 @@ from tests.collector.privacy.otlp_values import rewrite_attributes, rewrite_body
 
 # These are only tried at one position.
 ANCHORED = {"_JSON_START", "_JSON_PREFIX", "_OPENING_QUOTE", "_SCHEME", "_HOST", "_HEXADECIMAL", "_NUMBER"}
-ANCHORED |= {"glob", "condition", "_OPTION", "_COMMA", "_CLOSING_BRACE"}
-GLOB, CONDITION = parse_rules("[{drop: '*a*a*a*b'}, {drop_spans: '*a*a*a*b'}]", "rules", None)
+ANCHORED |= {"glob", "_OPTION", "_COMMA", "_CLOSING_BRACE"}
+(GLOB,) = parse_rules("[{drop: '*a*a*a*b'}]", "rules", None)
 PATTERNS = [
     *(
         item
@@ -24,7 +24,6 @@ PATTERNS = [
         if isinstance(item[1], re.Pattern)
     ),
     ("glob", GLOB.expression),
-    ("condition", CONDITION.condition_expressions["span:name"]),
 ]
 UNITS = [*"a4 \\\"'[{@.-=&:", "a.", "a@", "a@a.", "eyJ", "-eyJ", "eyJa.", "://", "://a:", "basic ", "4111 ", "[ ", "?a"]
 UNITS += ['\\"', '"a', "\x1b[", "\x1b]8;", "\\u001b[1", "&token", "1 stdout F ", ",a", "--a", "a?.", "auth "]

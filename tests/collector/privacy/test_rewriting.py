@@ -1,6 +1,9 @@
+import json
+import secrets
 from itertools import count
 
 import pytest
+from opentelemetry.proto.trace.v1.trace_pb2 import Span
 from spanhouse_collector.privacy.policy import PrivacyPolicy
 from spanhouse_collector.privacy.schema import TEXT_NAMES
 from spanhouse_collector.signals import LOGS, METRICS, TRACES
@@ -18,6 +21,7 @@ from tests.collector.privacy.otlp_values import (
     rewrite_body,
     rewrite_span,
 )
+from tests.support.spans import request, span
 
 MARKER = "marker@shop.example"
 
@@ -249,3 +253,27 @@ def test_pair_is_removed_with_the_token_after_its_scheme():
     line = "denied authorization=Bearer c2VjcmV0== plan=basic id=7"
 
     assert rewrite_body("drop: [authorization, plan]", line) == "denied id=7"
+
+
+def test_rules_apply_to_a_request_that_the_module_refuses_at_first():
+    first, second = (Span(name=name).SerializeToString() for name in ("first", "call al@shop.example"))
+    body = first + second  # protobuf takes the last name
+    for tag in b"\x12\x12\x0a":
+        body = bytes([tag, len(body)]) + body
+
+    result = create_rewriter("[{mask: 'span:name'}]").rewrite(TRACES, body).body
+
+    assert TRACES.request_type.FromString(result).resource_spans[0].scope_spans[0].spans[0].name == "***"
+
+
+def test_request_to_which_rules_cannot_be_applied_is_refused():
+    with pytest.raises(ValueError, match="Malformed"):
+        create_rewriter("[{drop: a}]").rewrite(TRACES, b"\x0a\x05al@")
+
+
+@pytest.mark.slow
+def test_condition_may_list_very_many_values():
+    names = [f"{secrets.token_hex(40)}*{number}*" for number in range(5000)]
+    rewriter = create_rewriter(json.dumps([{"drop_spans": names}]))
+
+    assert not rewrite(rewriter, TRACES, request({"web": [span(names[-1])]})).resource_spans

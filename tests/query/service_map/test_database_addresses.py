@@ -1,4 +1,5 @@
 import pytest
+from spanhouse_query.service_map.node_names import display_names
 
 from tests.query.edge_rollup import roll_up
 from tests.support.clock import NOW
@@ -41,3 +42,19 @@ def test_database_names_include_the_address_if_ambiguous(service, tenant, rolled
     diff = service.get(f"{MAP}/diff", windows, tenant=tenant)
     assert [change["edge"]["server"] for change in diff["new"]] == ["redis@sessions"]
     assert diff["gone"] == []
+
+
+@pytest.mark.parametrize(
+    "servers",
+    [
+        {"a": ["a", "a,b", "b", "c:6432,b:6432"], "d": ["d:5432,e:5432"]},
+        {"2001:db8::1": ["2001:db8::1", "[2001:db8::1]:6432,[2001:db8::2]:6432"], "2001:db8::3": ["2001:db8::3"]},
+        {"orders.example": ["orders.example", "mongodb+srv://orders.example"], "a": ["a", "a,b/replicas"]},
+        {"a/carts": ["a:26379,b:26379/carts", "b:26379/carts"], "a/sessions": ["a:26379,b:26379/sessions"]},
+        {"zk/carts": ["zookeeper://zk:2181/carts"], "zk/orders": ["zookeeper://zk:2181/orders"]},
+    ],
+)
+def test_addresses_with_a_common_member_are_one_database(servers):
+    expected = {f"redis@{address}": f"redis@{name}" for name, addresses in servers.items() for address in addresses}
+
+    assert display_names(expected) == expected

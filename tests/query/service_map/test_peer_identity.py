@@ -211,3 +211,48 @@ def test_explain_names_a_queue_as_the_map_does(service, tenant, feed):
 
     assert "at orders" in answer
     assert "broker=" not in answer
+
+
+@pytest.mark.slow
+def test_newest_keys_name_both_ends_of_a_call(service, tenant, feed):
+    own = {"server.service.name": "shop", "client.service.name": "partner"}
+    calls = [client("call", {"server.service.name": name, "server.address": "10.0.0.1"}) for name in ("bank", "tax")]
+
+    assert feed({"shop": [span(kind=SERVER, start=AT, attributes=own), *calls]}) == {
+        ("partner", "shop"): 1,
+        ("shop", "bank"): 1,
+        ("shop", "tax"): 1,
+    }
+
+
+@pytest.mark.slow
+def test_newest_keys_tell_brokers_and_their_parts_apart(feed):
+    brokers = {
+        "kafka:eu": {"messaging.system.name": "kafka", "kafka.cluster.id": "eu"},
+        "kafka:us": {"messaging.system": "kafka", "messaging.kafka.cluster.id": "us"},
+        "rabbitmq:/": {"messaging.system.name": "rabbitmq", "rabbitmq.vhost.name": "/", "rabbitmq.cluster.name": "a"},
+        "rabbitmq:test": {"messaging.system.name": "rabbitmq", "rabbitmq.vhost.name": "test"},
+        "sqs": {"messaging.system.name": "aws.sqs"},
+    }
+    queue = {"messaging.destination.name": "orders"}
+    messages = [span(kind=PRODUCER, start=AT, attributes=queue | broker) for broker in brokers.values()]
+
+    assert feed({"web": messages}) == {("web", f"orders@{broker}"): 1 for broker in brokers}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["warehouse", "clickhouse:shop"])
+@pytest.mark.parametrize("names_statement", [False, True])
+def test_database_with_spans_of_its_own_keeps_its_calls(service, tenant, feed, name, names_statement):
+    statement = {"db.system.name": "clickhouse", "db.namespace": "shop", "db.query.text": "SELECT 1"}
+    calls = [client("SELECT", statement) for _ in range(3)]
+    answers = [
+        span(kind=SERVER, parent=call, start=AT, attributes=statement if names_statement else {}) for call in calls
+    ]
+
+    edges = feed({"web": calls, name: answers})
+
+    assert edges == {("web", "clickhouse:shop"): 3, ("web", name): 3}
+    (database,) = service.get("/api/v1/databases", RANGE, tenant=tenant)["databases"]
+    statements = service.get("/api/v1/statements", RANGE | {"database": "clickhouse:shop"}, tenant=tenant)["statements"]
+    assert [database["calls"], *(row["calls"] for row in statements)] == [3, 3]

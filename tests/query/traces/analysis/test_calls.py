@@ -14,7 +14,7 @@ CONVENTIONS = [
     ({"http.status_code": 404, "net.peer.name": "pay", "net.peer.port": 81}, ("HTTP 404", "pay:81", "")),
     ({"http.url": "https://me:secret@ads:8443/a?b=c@d"}, ("", "ads:8443", "")),
     ({"url.full": "http://[::1]:81/", "network.peer.address": "::1"}, ("", "[::1]:81", "")),
-    ({"rpc.grpc.status_code": 14, "http.status_code": 200, "rpc.service": "Cart"}, ("gRPC 14", "Cart", "")),
+    ({"rpc.grpc.status_code": 0, "http.status_code": 200, "rpc.service": "Cart"}, ("gRPC 0", "Cart", "")),
     ({"rpc.response.status_code": "OK", "peer.service": "cart", "server.address": "lb"}, ("RPC OK", "cart", "")),
     ({"messaging.destination.name": "mails", "server.address": "broker"}, ("", "mails", "")),
     ({"server.address": "ü" * 300}, ("", "ü" * 256, "")),
