@@ -24,8 +24,9 @@ from spanhouse_calls.spans import (
 CONNECTIONS = ("rpc", "messaging", "database", "external", "internal")
 _RPC, _MESSAGING, _DATABASE, _EXTERNAL, _INTERNAL = range(5)
 
-ALL_VIEWS, SIDECAR_VIEW, WORKLOAD_VIEW = range(3)
-"""A call through sidecars has a row for the map that shows them, and one for the map that does not."""
+ALL_VIEWS, SIDECAR_VIEW, WORKLOAD_VIEW, DATABASE_VIEW = range(4)
+"""A call through sidecars has a row for the map that shows them, and one for the map that does not. A call that a
+database answers with a span of its own has a row to that service for the maps, and one for the list of databases."""
 
 FIRST_NAMES = ("", "user")
 """Names with fixed indexes: no caller, and a user that has no name."""
@@ -239,15 +240,18 @@ def calls_to_peers(callers: CallSpans) -> Calls:
     )
 
 
-def call_peers(callers: KeyIndex, has_callee: Flags) -> Flags:
-    """Return for each calling span whether it calls a queue or database, or a host for which no service answered.
+def calls_to_answering_databases(callers: CallSpans) -> Calls:
+    """Return a call from each client span to its database, which the maps have as a call to a service."""
+    return replace(calls_to_peers(callers), view=_constant(DATABASE_VIEW, callers))
 
-    A database that answers with a span of its own is called both as a database and as that service.
+
+def call_peers(callers: KeyIndex, has_callee: Flags) -> Flags:
+    """Return for each calling span whether it calls a queue, or a host or database for which no service answered.
+
     has_callee: whether a called span is stored for each calling span.
     """
     spans = callers.spans
-    counts = sends_to_queue(spans) | (spans.peer_type == DATABASE) | ~has_callee
-    return np.asarray((spans.peer_type != NONE) & (spans.kind != Kind.CONSUMER) & counts)
+    return np.asarray((spans.peer_type != NONE) & (spans.kind != Kind.CONSUMER) & (sends_to_queue(spans) | ~has_callee))
 
 
 def answers_as_database(callers: CallSpans, pairs: Pairs) -> Flags:

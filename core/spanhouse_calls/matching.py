@@ -30,6 +30,7 @@ from spanhouse_calls.calls import (
     answers_as_database,
     call_peers,
     calls_between_queues,
+    calls_to_answering_databases,
     calls_to_peers,
     calls_to_services,
     repeats_server_call,
@@ -47,6 +48,7 @@ from spanhouse_calls.reading import Read, SpanReader
 from spanhouse_calls.received_messages import find_repeated_messages, is_consumer, received_messages
 from spanhouse_calls.sidecars import add_workload_calls, unanswered_sidecars
 from spanhouse_calls.spans import (
+    DATABASE,
     EXTERNAL,
     NO_SPANS,
     NONE,
@@ -273,9 +275,10 @@ class Matching:
             later_callees, later_long_keys = await mark_streams(later_callees, reader)
             long_keys = np.append(long_keys, later_long_keys)
         later = await to_thread.run_sync(part.pairs_with_later, later_callees, self.lookback)
-        to_peers = await self._callers_of_peers(reader, part, pairs, later)
+        to_peers, to_databases = await self._callers_of_peers(reader, part, pairs, later)
         to_peers = to_peers[~answers_as_database(to_peers, pairs)]
         calls, waiting = await to_thread.run_sync(self._recognize, reader, pairs, parents, later_callees, to_peers)
+        calls = Calls.joined([calls, calls_to_answering_databases(to_databases)])
         if (one_in := reader.part.share.one_in) > 1:
             calls, waiting = calls.weighted(one_in), waiting * one_in
         calls, unassigned_keys = await self.environments.assign(calls, reader)
@@ -287,21 +290,25 @@ class Matching:
         names, depends_on_time = list(reader.names), len(recent_keys) > 0
         return MatchedCalls(calls, names, waiting, depends_on_time, reader.spans_read, addressed, open_keys)
 
-    async def _callers_of_peers(self, reader: SpanReader, part: _PartSpans, pairs: Pairs, later: Pairs) -> CallSpans:
-        """Return the spans that call databases, queues or hosts without spans, one for each call."""
+    async def _callers_of_peers(
+        self, reader: SpanReader, part: _PartSpans, pairs: Pairs, later: Pairs
+    ) -> tuple[CallSpans, CallSpans]:
+        """Return a span for each call to a database, queue or host without spans, and to a database with spans."""
         callers, has_callee = part.callers, part.has_callee(pairs, later)
+        calls_database = callers.spans.peer_type == DATABASE
         within, after = nested_clients(pairs), nested_clients(later)
         if not len(within.callee) and not len(after.callee):
-            return callers.spans[call_peers(callers, has_callee)]
+            return callers.spans[call_peers(callers, has_callee)], callers.spans[calls_database & has_callee]
         clients = NestedClients(callers, has_callee, within, after, reader.callees, self.lookback)
         is_covered = await clients.find_covered(number_destinations(reader.names))
-        counts = call_peers(callers, await clients.find_answered()) & ~is_covered
+        is_answered = await clients.find_answered()
         sending = [
             pairs.select((pairs.callee.side == Side.LINK) & (pairs.position < len(has_callee)))
             for pairs in (within, after)
         ]
         position = np.concatenate([pairs.position for pairs in sending])
-        return add_sending(callers.spans, position, CallSpans.joined([pairs.callee for pairs in sending]))[counts]
+        spans = add_sending(callers.spans, position, CallSpans.joined([pairs.callee for pairs in sending]))
+        return spans[call_peers(callers, is_answered) & ~is_covered], spans[calls_database & is_answered & ~is_covered]
 
     def _recognize(
         self, reader: SpanReader, pairs: Pairs, parents: CallSpans, later_callees: CallSpans, to_peers: CallSpans

@@ -6,7 +6,7 @@ import numpy as np
 from numpy.typing import NDArray
 from spanhouse_storage.span_columns import HAS_FAILED, IS_ENTRY, IS_TIMED, LIMITED_DURATION
 
-from spanhouse_calls.calls import WORKLOAD_VIEW
+from spanhouse_calls.calls import DATABASE_VIEW, WORKLOAD_VIEW
 from spanhouse_calls.matching import MatchedCalls
 from spanhouse_calls.nested_operations import IS_UNDECIDED, undecided_operations_sql
 from spanhouse_calls.rollup_tables import MINUTES
@@ -46,7 +46,7 @@ def name_by_resource(part: MatchedCalls) -> MatchedCalls:
 
     A sidecar is a resource of its own, and an id determines the environment. So each edge has one row.
     """
-    calls = part.calls[part.calls.view != WORKLOAD_VIEW]
+    calls = part.calls[~np.isin(part.calls.view, (WORKLOAD_VIEW, DATABASE_VIEW))]
     calls = replace(calls, environment=np.zeros_like(calls.environment), view=np.zeros_like(calls.view))
     part = replace(part, calls=calls)
     resources = np.union1d(np.unique(part.calls.client_resource), np.unique(part.calls.server_resource))

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import Phase, given, settings
 from hypothesis import strategies as st
 from spanhouse_calls import Matching
-from spanhouse_calls.calls import CONNECTIONS
+from spanhouse_calls.calls import CONNECTIONS, DATABASE_VIEW
 from spanhouse_calls.qualified_names import BROKER_MARK
 from spanhouse_calls.spans import NODE_TYPES
 
@@ -69,7 +69,8 @@ async def match_calls(store, tenant, lookback, minutes):
 
     rows = []
     async for part in Matching(read=read, lookback=lookback, memory=1 << 20).calls(minutes):
-        columns = {field.name: getattr(part.calls, field.name).tolist() for field in fields(part.calls)}
+        calls = part.calls[part.calls.view != DATABASE_VIEW]
+        columns = {field.name: getattr(calls, field.name).tolist() for field in fields(calls)}
         for end in ("client", "server"):
             columns[end] = [part.names[number].partition(BROKER_MARK)[0] for number in columns[end]]
             columns[f"{end}_type"] = [NODE_TYPES[number] for number in columns[f"{end}_type"]]

@@ -20,7 +20,7 @@ EMPTY_ATTRIBUTES = nested_fields(1, 1, content=b"\x0a\x00" * (5 * MIB - 16))
 @pytest.mark.slow
 @pytest.mark.parametrize("body", [EMPTY_SPANS, EMPTY_SCOPES, EMPTY_RESOURCES, EMPTY_ATTRIBUTES])
 def test_many_empty_messages_are_refused_before_they_are_parsed(body):
-    signal = replace(TRACES, validate=None)
+    signal = replace(TRACES, conclude=None)
     with pytest.raises(PayloadTooLarge, match=r"one for each 10 bytes|send no empty ones"):
         validate_request(signal, body, 100_000, Arrival(0))
 

@@ -10,7 +10,8 @@
 --   slowest, failed, typical  example traces with the duration of the callee, or else of the caller. Zeros stand for none
 --   environment       that of the called span, or else that of the calling span
 --   view              0 for most rows. A call through sidecars has two rows: 1 has the spans of the sidecars, and 2 those
---                     of their applications, with its client in workload_client
+--                     of their applications, with its client in workload_client. 3 is only for the list of databases:
+--                     the database has answered with a span, so another row has the call to that service
 CREATE TABLE service_edges_1m
 (
     tenant LowCardinality(String),

@@ -15,7 +15,7 @@ from spanhouse_query.store_access.reader import NodeNames
 from spanhouse_query.store_access.time_range import TimeRange
 
 _MEASURES = ("stored", "calls", "errors", "named", "found", "client_ns", "first", "last")
-_ALL_DATABASES = EdgeQuery(_MEASURES, where="server_type = 'database'")
+_ALL_DATABASES = EdgeQuery(_MEASURES, where="server_type = 'database'", as_databases=True)
 
 
 class DatabaseEdges(NamedTuple):

@@ -167,7 +167,9 @@ async def read_edges(
         _match_live(context, None if is_needless else counts, is_required=needs_minutes and live_range == window),
     )
     table = EdgeTable.concatenate([*tables, *(live_edges.edges if live_edges else ())])
-    table, without_environment = await select_rows(context, table, window, by_environment=query.by_environment)
+    table, without_environment = await select_rows(
+        context, table, window, by_environment=query.by_environment, as_databases=query.as_databases
+    )
     inexact = None
     if live_range and (live_edges is None or live_edges.one_in > 1):
         inexact = InexactCalls(live_range, share=1 / live_edges.one_in if live_edges else 0)

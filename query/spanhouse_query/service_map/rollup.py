@@ -63,6 +63,7 @@ class EdgeQuery:
     step: length of a step in nanoseconds. Hours and days that belong to several steps are not used.
     where: SQL condition on the columns that identify an edge. parameters: parameter values for `where` and `start`.
     by_environment: whether each environment has its own rows.
+    as_databases: whether a database that answers with spans of its own has its calls, besides that service.
     """
 
     measures: tuple[str, ...]
@@ -71,6 +72,7 @@ class EdgeQuery:
     where: str = _ALL_EDGES
     parameters: tuple[tuple[str, Any], ...] = ()
     by_environment: bool = False
+    as_databases: bool = False
 
     def key(self, table: EdgeTier) -> str:
         """Return the columns in which the rows of the result differ, apart from their time."""

@@ -6,7 +6,7 @@ from dataclasses import replace
 import numpy as np
 from anyio import to_thread
 from spanhouse_calls import EdgeTable
-from spanhouse_calls.calls import CONNECTIONS, SIDECAR_VIEW, WORKLOAD_VIEW
+from spanhouse_calls.calls import CONNECTIONS, DATABASE_VIEW, SIDECAR_VIEW, WORKLOAD_VIEW
 from spanhouse_calls.spans import SERVICE
 from spanhouse_runtime.units import DAY_NS
 from spanhouse_storage.columns import Names
@@ -53,12 +53,20 @@ def list_sidecars(workloads: Mapping[str, str], workload: str) -> list[str]:
 
 
 async def select_rows(
-    context: RequestContext, edges: EdgeTable, window: TimeRange, *, by_environment: bool = False
+    context: RequestContext,
+    edges: EdgeTable,
+    window: TimeRange,
+    *,
+    by_environment: bool = False,
+    as_databases: bool = False,
 ) -> tuple[EdgeTable, int]:
     """Return the rows that a request is about, and the number of other calls that may be in its environment.
 
     by_environment: whether the rows need their environments, also if the request selects none.
+    as_databases: whether to keep the calls to databases that another row has as calls to a service.
     """
+    if not as_databases:
+        edges = edges[edges.view != DATABASE_VIEW]
     edges = edges[edges.view != (WORKLOAD_VIEW if context.shows_sidecars else SIDECAR_VIEW)]
     left_out = 0
     if (context.environment or by_environment) and not edges.environment.all():

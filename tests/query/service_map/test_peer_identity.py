@@ -241,18 +241,16 @@ def test_newest_keys_tell_brokers_and_their_parts_apart(feed):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["warehouse", "clickhouse:shop"])
 @pytest.mark.parametrize("names_statement", [False, True])
-def test_database_with_spans_of_its_own_keeps_its_calls(service, tenant, feed, name, names_statement):
+def test_database_with_spans_of_its_own_keeps_its_calls(service, tenant, feed, names_statement):
     statement = {"db.system.name": "clickhouse", "db.namespace": "shop", "db.query.text": "SELECT 1"}
     calls = [client("SELECT", statement) for _ in range(3)]
     answers = [
         span(kind=SERVER, parent=call, start=AT, attributes=statement if names_statement else {}) for call in calls
     ]
 
-    edges = feed({"web": calls, name: answers})
+    assert feed({"web": calls, "warehouse": answers}) == {("web", "warehouse"): 3}
 
-    assert edges == {("web", "clickhouse:shop"): 3, ("web", name): 3}
     (database,) = service.get("/api/v1/databases", RANGE, tenant=tenant)["databases"]
     statements = service.get("/api/v1/statements", RANGE | {"database": "clickhouse:shop"}, tenant=tenant)["statements"]
     assert [database["calls"], *(row["calls"] for row in statements)] == [3, 3]

@@ -1,6 +1,7 @@
 """One piece of work counts once, with its own name and outcome."""
 
 import pytest
+import spanhouse_native
 
 from tests.query.metrics.from_spans.asking import START
 from tests.query.service_map.deployments import get
@@ -163,8 +164,6 @@ def test_filter_that_names_a_repeated_span_still_finds_it(service, tenant, trace
 
 
 def test_pairs_in_two_traces_count_once_on_shards(trace):
-    import spanhouse_native
-
     for at in range(0, 20_000, 1000):
         trace.add("weather", "POST /mcp", SERVER, at=at, attributes=MCP_ROUTE)
         trace.add("weather", TOOL, SERVER, at=at, attributes=MCP)
@@ -172,8 +171,9 @@ def test_pairs_in_two_traces_count_once_on_shards(trace):
 
     blocks = [dict(blocks)["spans_v2"] for blocks in spanhouse_native.convert_traces(data, 4)]
 
-    # `entry_type` is the last column, and 7 is `repeated`.
-    assert sum(block.rpartition(b"'repeated' = 7)")[2].count(7) for block in blocks) == 20
+    # `entry_type` precedes `client_error`, and 7 is `repeated`.
+    entry_types = [block.rpartition(b"'repeated' = 7)")[2].partition(b"client_error")[0] for block in blocks]
+    assert sum(column.count(7) for column in entry_types) == 20
 
 
 def test_equal_copies_in_one_export_count_once_and_other_spans_with_their_id_stay(trace, requests_of):

@@ -10,7 +10,7 @@ REQUESTS = [
     ("GET /items/{id}", {"http.response.status_code": 200, "url.path": "/items/7"}, "GET /items/{id}", "HTTP 200"),
     ("HTTP POST", {"http.status_code": 502, "http.route": "/orders"}, "POST /orders", "HTTP 502"),
     ("GET", {"http.status_code": 404, "http.target": "/admin?key=secret"}, "GET /admin", "HTTP 404"),
-    ("GET ^(.*)$", {"http.route": "^(.*)$", "url.path": "/blog/"}, "GET /blog/", ""),
+    ("GET ^(.*)$", {"http.method": "GET", "http.route": "^(.*)$", "url.path": "/blog/"}, "GET /{}", ""),
     ("GET", {}, "GET", ""),
     ("shop.Cart/Add", {"rpc.grpc.status_code": 14}, "shop.Cart/Add", "gRPC 14"),
 ]

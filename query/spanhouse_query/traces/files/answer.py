@@ -84,9 +84,10 @@ def _convert(request: bytes) -> tuple[dict[str, list[SpanRow]], dict[int, Stored
 
 
 def _to_span(row: SpanRow, details: Mapping[str, Any]) -> StoredSpan:
+    values: dict[str, Any] = {name: getattr(row, name) for name in _PLAIN_FIELDS}
     # A file may have any age, so its times are all plausible.
-    times = {"ts": row.start, "marks": row.marks & ~IMPLAUSIBLE_TIME}
-    return StoredSpan(**{name: getattr(row, name) for name in _PLAIN_FIELDS} | times, **details)
+    values |= {"ts": row.start, "marks": row.marks & ~IMPLAUSIBLE_TIME}
+    return StoredSpan(**values, **details)
 
 
 def _read_details(row: SpanRow) -> dict[str, Any]:

@@ -117,9 +117,11 @@ class Item:
 
 def _convert_alone(span: Span) -> SpanRow:
     """Return a span as it would be stored without the others of its request, also if its ids are invalid."""
-    request = ExportTraceServiceRequest(resource_spans=[{"scope_spans": [{"spans": [span]}]}])
-    request.DiscardUnknownFields()
-    request.resource_spans[0].scope_spans[0].spans[0].MergeFrom(Span(trace_id=b"1" * 16, span_id=b"1" * 8))
+    request = ExportTraceServiceRequest()
+    copy = request.resource_spans.add().scope_spans.add().spans.add()
+    copy.CopyFrom(span)
+    copy.DiscardUnknownFields()
+    copy.trace_id, copy.span_id = b"1" * 16, b"1" * 8
     _, (row,) = read_spans(encode_frame("", 0, request.SerializeToString()))
     return row
 

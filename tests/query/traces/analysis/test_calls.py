@@ -6,7 +6,7 @@ import pytest
 from spanhouse_query.traces.files.answer import describe_file
 
 from tests.support.clock import NOW
-from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, request, span
+from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, key_values, request, span
 
 START = NOW - 10 * SECOND
 CONVENTIONS = [
@@ -121,3 +121,21 @@ def test_spans_with_a_shared_id_have_their_own_calls(analyse):
     groups = analyse([root, client, server])["calls"]
 
     assert [(row["peer"], row["status_code"]) for row in groups] == [("cart", ""), ("", "HTTP 404")]
+
+
+@pytest.mark.slow
+def test_file_equals_the_stored_trace(service, tenant):
+    unusual = [{"ratio": 1.0, "long": "x" * 70_000}, {"gen_ai.request.model": "small"}, {"rpc.status_code": "INTERNAL"}]
+    spans = calls_in_sequence([*(values for values, _ in CONVENTIONS), *unusual])
+    spans[1].events.add(name="retry", time_unix_nano=START, attributes=key_values({"attempt": 2}))
+    spans[2].links.add(trace_id=b"t" * 16, span_id=b"s" * 8, attributes=key_values({"is_sampled": True}))
+    export = request({"web": [*spans, spans[3]]}, scope="library")
+    export.resource_spans[0].scope_spans[0].scope.attributes.extend(key_values({"mode": "fast"}))
+    service.feed([export], tenant=tenant)
+    path = f"/api/v1/traces/{spans[0].trace_id.hex()}"
+
+    trace = json.loads(describe_file(export.SerializeToString(), None, ""))["trace"]
+
+    assert trace["columns"] == service.get(path, {"view": "columns"}, tenant=tenant)
+    assert trace["otlp"]["resourceSpans"] == service.get(path, tenant=tenant)["resourceSpans"]
+    assert trace["calls"] == service.get(f"{path}/analysis", {"calls": "true"}, tenant=tenant)["calls"]
