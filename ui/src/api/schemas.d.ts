@@ -1697,7 +1697,6 @@ export type FileTrace = {
     columns: {
         [key: string]: unknown;
     };
-    /** Scopes have only their name and version. */
     otlp: {
         [key: string]: unknown;
     };
@@ -5063,7 +5062,7 @@ export type TraceAnalysis = {
 export type TraceEntry = {
     /** Name of the service. */
     service: string;
-    /** Its name, such as `GET /items/{id}`. A mere method gets the route or the path. */
+    /** The name of its request, such as `GET /items/{id}`. A mere method gets the path. */
     route: string;
     /** Such as `HTTP 429` or `gRPC 14`, or an empty text. */
     status_code: string;
