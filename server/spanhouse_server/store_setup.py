@@ -41,6 +41,7 @@ from spanhouse_server.shutdown import Shutdown
 from spanhouse_server.stored_retention import (
     keep_longer_periods,
     keep_points_without_rollup,
+    keep_restored_data,
     report_kept_periods,
     with_cutoffs,
 )
@@ -52,6 +53,7 @@ _CUTOFF_SECONDS = 5.0
 _CLOCK_SECONDS = 5.0
 _ENCRYPTION_WAIT_SECONDS = 60.0
 _ENCRYPTION_SECONDS = 600.0
+_REMOVAL_SECONDS, _EMBEDDED_REMOVAL_SECONDS = 60.0, 5.0
 _RETENTION_WAIT_SECONDS = 20.0
 _RETENTION_RETRY_SECONDS = 10.0
 
@@ -80,6 +82,7 @@ async def choose_periods(store: Store, settings: Settings) -> Settings:
     report_kept_periods(settings, effective)
     if not is_disk_full(store, _min_free_bytes(settings)):
         effective = await asyncio.to_thread(keep_points_without_rollup, store, effective)
+    effective = await asyncio.to_thread(keep_restored_data, store, effective)
     return await asyncio.to_thread(with_cutoffs, store, effective)
 
 
@@ -105,7 +108,7 @@ def prepare_for_inserts(store: Store, settings: Settings, stack: AsyncExitStack)
 
 
 async def prepare_secrets(store: Store, settings: Settings, tasks: BackgroundTasks, *, collects: bool) -> None:
-    """Raise ConfigurationError if a secret cannot be decrypted. A collector also encrypts all with the current key."""
+    """Raise ConfigurationError if a secret cannot be decrypted. A collector also encrypts and removes secrets."""
     secrets = StoredSecrets(store)
     try:
         await secrets.require_readable(settings.secrets_lost_key)
@@ -113,6 +116,10 @@ async def prepare_secrets(store: Store, settings: Settings, tasks: BackgroundTas
         raise ConfigurationError(f"{error}. If the key is lost, see docs/operate/secrets.md") from None
     except StoreError as error:  # such as a damaged part. Alerting and checks still fail if they cannot decrypt.
         logger.warning("cannot check the stored secrets: %s", error)
+    if collects:
+        seconds = _EMBEDDED_REMOVAL_SECONDS if store.is_embedded else _REMOVAL_SECONDS
+        removal = Job("remove replaced secrets", secrets.remove_replaced)
+        tasks.start(removal.repeat(seconds, delay=seconds), "replaced-secrets")
     if not (collects and settings.secrets_key_file):
         return
     for path in DataDirectory(settings.data_dir).agent.glob("checks.json*"):  # of the local agent
@@ -172,6 +179,8 @@ def _migrate(store: Store, limits: Retention) -> int:
     try:
         return migrate(store, retention=limits)
     except DiskFull:
+        if limits.restored:
+            raise
         logger.warning("the disk is too full to upgrade the schema; dropping expired data, and trying again")
         drop_expired_data(store, limits)
         return migrate(store, retention=limits)
@@ -223,6 +232,8 @@ def _apply_until_done(store: Store, limits: Retention, stopping: threading.Event
 
 
 def _set_retention(store: Store, limits: Retention) -> None:
+    if limits.restored:
+        return
     is_restored = store.is_embedded and any(rules.is_postponed for rules in read_ttls(store).values())
     with suppress(DiskFull):  # the new periods may free the disk
         record_cutoffs(store, limits.cutoffs)

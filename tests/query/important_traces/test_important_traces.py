@@ -36,7 +36,7 @@ def keep(service):
 
 def expire(service, tenant, before=START + DAY):
     store = service.store
-    for table, column in {"spans": "ts", "spans_v2": "ts", "logs": "ts", "trace_index": "last"}.items():
+    for table, column in {"spans_v2": "ts", "logs": "ts", "trace_index": "last"}.items():
         where = f"tenant = '{tenant}' AND toUnixTimestamp64Nano({column}) < {before}"
         store.command(f"ALTER TABLE {store.layout.local_table(table)} DELETE WHERE {where} SETTINGS mutations_sync = 2")
 
@@ -136,7 +136,7 @@ def test_pin_extends_the_retention_and_lists_the_trace(service, tenant):
 
     for _ in range(2):
         after = pin(service, tenant, root).json()
-        assert (after["reasons"], int(after["kept_until"])) == (["pinned"], START + 30 * DAY)
+        assert (after["reasons"], after["kept_until"]) == (["pinned"], None)
     assert count_copies(service, tenant) == [1, 0]
     assert listed(service, tenant, "pinned", service="web") == {root.trace_id}
     assert listed(service, tenant, "pinned", service="cart") == set()
