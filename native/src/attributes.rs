@@ -174,8 +174,8 @@ pub struct Attributes<'a> {
     pub all: Vec<Attribute<'a>>,
     /// The number that the sender reports as dropped.
     pub reported_dropped: u32,
-    /// The `length_bit` of all keys. It ends most searches for a missing key at once.
-    key_lengths: u64,
+    /// The `key_bit` of all keys. It ends most searches for a missing key at once.
+    key_bits: u64,
 }
 
 impl<'a> Attributes<'a> {
@@ -183,7 +183,7 @@ impl<'a> Attributes<'a> {
     #[inline(always)]
     pub fn push(&mut self, message: &'a [u8]) -> Result<()> {
         let attribute = Attribute::read(message)?;
-        self.key_lengths |= length_bit(attribute.key);
+        self.key_bits |= key_bit(attribute.key);
         self.all.push(attribute);
         Ok(())
     }
@@ -209,26 +209,40 @@ impl<'a> Attributes<'a> {
     /// Returns the first text that is not empty among the stored values of some keys.
     #[inline]
     pub fn first_text(&self, keys: &[&str]) -> Option<Cow<'a, [u8]>> {
-        let keys = keys.iter().map(|key| key.as_bytes());
-        keys.filter(|key| self.key_lengths & length_bit(key) != 0).find_map(|key| self.text(key))
+        self.first_value(keys).map(Value::text)
     }
 
-    fn text(&self, key: &[u8]) -> Option<Cow<'a, [u8]>> {
-        let attribute = self.stored().iter().find(|attribute| is_equal(attribute.key, key))?;
-        Some(attribute.value.text()).filter(|text| !text.is_empty())
+    /// Returns the value whose text `first_text` returns. That of a number needs memory.
+    #[inline(always)]
+    pub fn first_value(&self, keys: &[&str]) -> Option<Value<'a>> {
+        for key in keys.iter().map(|key| key.as_bytes()) {
+            if self.key_bits & key_bit(key) != 0
+                && let Some(value) = self.value(key)
+            {
+                return Some(value);
+            }
+        }
+        None
+    }
+
+    fn value(&self, key: &[u8]) -> Option<Value<'a>> {
+        let value = self.stored().iter().find(|attribute| is_equal(attribute.key, key))?.value;
+        let has_text = matches!(value, Value::Int(_)) || !value.text().is_empty();
+        has_text.then_some(value)
     }
 }
 
 impl<'a> FromIterator<Attribute<'a>> for Attributes<'a> {
     fn from_iter<T: IntoIterator<Item = Attribute<'a>>>(items: T) -> Self {
         let all = Vec::from_iter(items);
-        Self { key_lengths: all.iter().fold(0, |bits, item| bits | length_bit(item.key)), all, reported_dropped: 0 }
+        Self { key_bits: all.iter().fold(0, |bits, item| bits | key_bit(item.key)), all, reported_dropped: 0 }
     }
 }
 
 #[inline]
-fn length_bit(key: &[u8]) -> u64 {
-    1 << (key.len() % 64)
+fn key_bit(key: &[u8]) -> u64 {
+    // Most keys have similar lengths, so these alone would set the same few bits.
+    1 << ((3 * key.len() + usize::from(key.last().copied().unwrap_or_default())) % 64)
 }
 
 /// Returns the attributes, events or links of a list that are stored.

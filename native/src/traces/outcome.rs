@@ -4,7 +4,7 @@
 //! which a server blames its client. The call of that client has failed, as after any code except `OK`.
 
 use super::span::{Kind, Status};
-use crate::attributes::Attributes;
+use crate::attributes::{Attributes, Value};
 use crate::conventions::{HTTP_STATUS, RPC_STATUS, RPC_SYSTEM};
 
 /// The client has left before the response, so neither side is to blame.
@@ -48,8 +48,9 @@ pub struct Outcome {
 impl Outcome {
     /// Judges a span. Its attributes only decide whether it has failed if it has no status.
     pub fn of(kind: Kind, status: Status, attributes: &Attributes) -> Self {
-        let http = attributes.first_text(HTTP_STATUS).and_then(|text| parse_http_status(&text));
-        let rpc_text = attributes.first_text(RPC_STATUS).filter(|text| !matches!(&**text, b"0" | b"OK"));
+        let is_ok = |code: &Value| matches!(code, Value::Int(0) | Value::String(b"0" | b"OK" | b"ok"));
+        let http = http_status(attributes);
+        let rpc_text = attributes.first_value(RPC_STATUS).filter(|code| !is_ok(code)).map(Value::text);
         // JSON-RPC has other numbers, and only failures have one.
         let is_json_rpc =
             rpc_text.is_some() && attributes.first_text(RPC_SYSTEM).is_some_and(|system| *system == *b"jsonrpc");
@@ -85,6 +86,13 @@ pub fn name_code<'a>(http: &'a str, rpc: &str) -> &'a str {
 /// Returns whether the code of HTTP or an RPC says that the request was wrong or not allowed.
 pub fn is_rejection(code: &[u8]) -> bool {
     matches!(parse_http_status(code).or_else(|| Some(parse_rpc_code(code)?.1)), Some(400..CLIENT_LEFT))
+}
+
+pub fn http_status(attributes: &Attributes) -> Option<u16> {
+    match attributes.first_value(HTTP_STATUS)? {
+        Value::Int(status @ 100..1000) => Some(status as u16),
+        value => parse_http_status(&value.text()),
+    }
 }
 
 fn parse_http_status(text: &[u8]) -> Option<u16> {

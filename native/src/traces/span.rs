@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::ops::RangeInclusive;
 
-use super::calls::Call;
+use super::calls::{Call, sides};
 use super::entries::Entry;
 use super::outcome::Outcome;
 use super::overrides::{Overrides, Role};
@@ -254,6 +254,9 @@ impl<'a> Span<'a> {
     }
 
     pub fn is_stream(&self) -> bool {
+        if self.call.sides != 0 {
+            return self.call.sides & sides::STREAM != 0; // saves a second search
+        }
         self.header.role.map_or_else(|| is_stream(&self.header, &self.content), |role| role == Role::Stream)
     }
 

@@ -1,8 +1,9 @@
 //! Spans that say that they last as long as a connection. Unmarked streams are found in `spanhouse_calls`.
 
+use super::outcome::http_status;
 use super::span::{Content, Event, Header, Kind};
 use crate::attributes::Attributes;
-use crate::conventions::{HTTP_METHOD, HTTP_STATUS, RPC_MESSAGE_TYPE, URL_SCHEME};
+use crate::conventions::{HTTP_METHOD, RPC_MESSAGE_TYPE, URL_SCHEME};
 
 const GRPC_TYPE_KEYS: [&str; 3] = ["grpc.method.type", "grpc.method.kind", "rpc.grpc.type"];
 
@@ -15,7 +16,7 @@ pub fn is_stream(span: &Header, content: &Content) -> bool {
     has_server_sent_events(attributes)
         || has_value(URL_SCHEME, &["ws", "wss"])
         || has_value(&["network.protocol.name"], &["websocket"])
-        || has_value(HTTP_STATUS, &["101"])
+        || http_status(attributes) == Some(101)
         || has_value(HTTP_METHOD, &["CONNECT"]) // a tunnel, or a websocket over HTTP/2
         || has_value(&["http.long_running"], &["true"]) // ASP.NET Core
         || has_value(&["graphql.operation.type"], &["subscription"])
