@@ -6,6 +6,7 @@ import numpy as np
 from numpy.typing import NDArray
 from spanhouse_storage.columns import Flags, Table
 
+from spanhouse_calls.groups import is_among
 from spanhouse_calls.spans import (
     DATABASE,
     MESSAGING,
@@ -23,8 +24,9 @@ from spanhouse_calls.spans import (
 CONNECTIONS = ("rpc", "messaging", "database", "external", "internal")
 _RPC, _MESSAGING, _DATABASE, _EXTERNAL, _INTERNAL = range(5)
 
-ALL_VIEWS, SIDECAR_VIEW, WORKLOAD_VIEW = range(3)
-"""A call through sidecars has a row for the map that shows them, and one for the map that does not."""
+ALL_VIEWS, SIDECAR_VIEW, WORKLOAD_VIEW, DATABASE_VIEW = range(4)
+"""A call through sidecars has a row for the map that shows them, and one for the map that does not. A call that a
+database answers with a span of its own has a row to that service for the maps, and one for the list of databases."""
 
 FIRST_NAMES = ("", "user")
 """Names with fixed indexes: no caller, and a user that has no name."""
@@ -238,6 +240,11 @@ def calls_to_peers(callers: CallSpans) -> Calls:
     )
 
 
+def calls_to_answering_databases(callers: CallSpans) -> Calls:
+    """Return a call from each client span to its database, which the maps have as a call to a service."""
+    return replace(calls_to_peers(callers), view=_constant(DATABASE_VIEW, callers))
+
+
 def call_peers(callers: KeyIndex, has_callee: Flags) -> Flags:
     """Return for each calling span whether it calls a queue, or a host or database for which no service answered.
 
@@ -245,6 +252,13 @@ def call_peers(callers: KeyIndex, has_callee: Flags) -> Flags:
     """
     spans = callers.spans
     return np.asarray((spans.peer_type != NONE) & (spans.kind != Kind.CONSUMER) & (sends_to_queue(spans) | ~has_callee))
+
+
+def answers_as_database(callers: CallSpans, pairs: Pairs) -> Flags:
+    """Return for each calling span whether it is the SERVER span of a database, which only describes its own work."""
+    callee = pairs.callee
+    is_answer = pairs.is_call & (callee.kind == Kind.SERVER) & callee.has(Trait.DATABASE)
+    return is_among(callers.key, callee.related[is_answer & (pairs.caller.peer_type == DATABASE)])
 
 
 def sends_to_queue(callers: CallSpans) -> Flags:

@@ -6,7 +6,7 @@ import pytest
 from spanhouse_query.traces.files.answer import describe_file
 
 from tests.support.clock import NOW
-from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, request, span
+from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, key_values, request, span
 
 START = NOW - 10 * SECOND
 CONVENTIONS = [
@@ -14,7 +14,7 @@ CONVENTIONS = [
     ({"http.status_code": 404, "net.peer.name": "pay", "net.peer.port": 81}, ("HTTP 404", "pay:81", "")),
     ({"http.url": "https://me:secret@ads:8443/a?b=c@d"}, ("", "ads:8443", "")),
     ({"url.full": "http://[::1]:81/", "network.peer.address": "::1"}, ("", "[::1]:81", "")),
-    ({"rpc.grpc.status_code": 14, "http.status_code": 200, "rpc.service": "Cart"}, ("gRPC 14", "Cart", "")),
+    ({"rpc.grpc.status_code": 0, "http.status_code": 200, "rpc.service": "Cart"}, ("gRPC 0", "Cart", "")),
     ({"rpc.response.status_code": "OK", "peer.service": "cart", "server.address": "lb"}, ("RPC OK", "cart", "")),
     ({"messaging.destination.name": "mails", "server.address": "broker"}, ("", "mails", "")),
     ({"server.address": "ü" * 300}, ("", "ü" * 256, "")),
@@ -73,7 +73,7 @@ def test_path_of_a_call_has_no_query(analyse):
 def test_file_has_the_same_repeated_calls_as_the_stored_trace(analyse):
     spans = calls_in_sequence(values for values, _ in CONVENTIONS * 5)
 
-    answer = json.loads(describe_file(request({"web": spans}).resource_spans, None, ""))
+    answer = json.loads(describe_file(request({"web": spans}).SerializeToString(), None, ""))
 
     repeated = answer["trace"]["analysis"]["repeated"]
     assert [(row["peer"], row["statement"]) for row in repeated] == [call[1:] for _, call in CONVENTIONS]
@@ -121,3 +121,21 @@ def test_spans_with_a_shared_id_have_their_own_calls(analyse):
     groups = analyse([root, client, server])["calls"]
 
     assert [(row["peer"], row["status_code"]) for row in groups] == [("cart", ""), ("", "HTTP 404")]
+
+
+@pytest.mark.slow
+def test_file_equals_the_stored_trace(service, tenant):
+    unusual = [{"ratio": 1.0, "long": "x" * 70_000}, {"gen_ai.request.model": "small"}, {"rpc.status_code": "INTERNAL"}]
+    spans = calls_in_sequence([*(values for values, _ in CONVENTIONS), *unusual])
+    spans[1].events.add(name="retry", time_unix_nano=START, attributes=key_values({"attempt": 2}))
+    spans[2].links.add(trace_id=b"t" * 16, span_id=b"s" * 8, attributes=key_values({"is_sampled": True}))
+    export = request({"web": [*spans, spans[3]]}, scope="library")
+    export.resource_spans[0].scope_spans[0].scope.attributes.extend(key_values({"mode": "fast"}))
+    service.feed([export], tenant=tenant)
+    path = f"/api/v1/traces/{spans[0].trace_id.hex()}"
+
+    trace = json.loads(describe_file(export.SerializeToString(), None, ""))["trace"]
+
+    assert trace["columns"] == service.get(path, {"view": "columns"}, tenant=tenant)
+    assert trace["otlp"]["resourceSpans"] == service.get(path, tenant=tenant)["resourceSpans"]
+    assert trace["calls"] == service.get(f"{path}/analysis", {"calls": "true"}, tenant=tenant)["calls"]
