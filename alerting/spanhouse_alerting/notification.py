@@ -25,8 +25,16 @@ MAX_ALERTS = 100
 """The most alerts in one stored record. Those beyond it are stored as `NotificationPart`."""
 FINISHED_RETENTION = 3_600_000
 """How long a notification with an outcome stays in the current state."""
-# A report stays until the next one is due, as the proof that it need not be sent again.
-_REPORT_RETENTION = 8 * 86_400_000
+# A report stays until the next one is due, as the proof that it need not be sent again. The beginning of a thread stays
+# as long, for the replies.
+_LONG_RETENTION = 8 * 86_400_000
+
+
+class Thread(NamedTuple):
+    """A message in a chat, to which later ones can reply. channel, message: the ids that the service has given."""
+
+    channel: str
+    message: str
 
 
 class Change(NamedTuple):
@@ -52,6 +60,7 @@ class Attempt:
     which stays when it moves. response: the recipient's answer or the error, without secrets. is_permanent: whether a
     retry would fail too. needs_correction: whether it would until somebody corrects a key or an address. retry_after:
     how long the recipient has asked to wait. accepted_recipients: the email addresses that need no retry.
+    thread: the message that the attempt has posted, if later notifications of the group continue it.
     """
 
     integration: str
@@ -63,6 +72,7 @@ class Attempt:
     needs_correction: bool = False
     retry_after: int = 0
     accepted_recipients: tuple[str, ...] = ()
+    thread: Thread | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -109,7 +119,8 @@ class Notification(Record):
     def expires_at(self) -> int | None:
         if self.finished_at is None:
             return None
-        return self.finished_at + (_REPORT_RETENTION if self.report else FINISHED_RETENTION)
+        is_needed_later = self.report or any(attempt.thread for attempt in self.attempts)
+        return self.finished_at + (_LONG_RETENTION if is_needed_later else FINISHED_RETENTION)
 
     def is_recent(self, now: int) -> bool:
         return self.finished_at is None or now < self.finished_at + FINISHED_RETENTION

@@ -3,7 +3,7 @@
 use crate::error::{Error, Result};
 
 /// The value of a field. As in protobuf, readers ignore a known field that has another wire type.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Wire<'a> {
     Varint(u64),
     Fixed64(u64),

@@ -46,6 +46,7 @@ PARAMETERS = {
     "/api/v1/metrics/query_range": {"group_by": "owner"},
     "/api/traces": {"service": "cart"},
     "/api/v3/traces": {"query.service_name": "cart", **TIMES},
+    "/api/v3/spans": TIMES,
     "/api/v3/trace-summaries": {"query.service_name": "cart", **TIMES},
     "/prometheus/api/v1/query": {"query": "last_over_time(stock[1d])"},
     "/prometheus/api/v1/series": {"match[]": "stock"},

@@ -17,7 +17,7 @@ from pydantic import SecretStr
 
 from spanhouse_alerting.delivery.targets import ForbiddenTarget, Targets
 from spanhouse_alerting.files.connections import TlsConfig
-from spanhouse_alerting.notification import Attempt
+from spanhouse_alerting.notification import Attempt, Thread
 
 TIMEOUT_SECONDS: float = 10
 """The default limit for a whole exchange, from resolving the name to the last byte of the response."""
@@ -43,6 +43,7 @@ class Exchange:
 
     seconds: its time limit. accepted_recipients: the email addresses that have the message, also from earlier attempts.
     rendering_seconds: additional time before the first connection. targets: the only addresses that it may call.
+    thread: the one that the notification continues. new_thread: set by an integration that has begun one.
     """
 
     def __init__(
@@ -51,9 +52,12 @@ class Exchange:
         accepted_recipients: tuple[str, ...] = (),
         rendering_seconds: float = 0,
         targets: Targets | None = None,
+        thread: Thread | None = None,
     ) -> None:
         self.seconds = seconds or TIMEOUT_SECONDS
         self.accepted_recipients = accepted_recipients
+        self.thread = thread
+        self.new_thread: Thread | None = None
         self._deadline = time.monotonic() + self.seconds + rendering_seconds
         self._targets = targets
         self._sockets: list[socket.socket] = []
@@ -157,7 +161,9 @@ async def run_exchange(
         exchange.close()
     response = truncate(single_line(exchange.mask(str(failure or response))), _MAX_RESPONSE_LENGTH)
     if failure is None:
-        return Attempt(integration=integration, at=clock(), is_delivered=True, response=response)
+        return Attempt(
+            integration=integration, at=clock(), is_delivered=True, response=response, thread=exchange.new_thread
+        )
     return Attempt(
         integration=integration,
         at=clock(),

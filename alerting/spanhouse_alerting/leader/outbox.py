@@ -14,7 +14,7 @@ from spanhouse_alerting.commits.journal import LeaseLost
 from spanhouse_alerting.notification import Attempt, Notification
 from spanhouse_alerting.notifier.destinations import Destinations
 from spanhouse_alerting.notifier.schedule import Delivery, Schedule
-from spanhouse_alerting.notifier.sending import make_attempt, record_attempts
+from spanhouse_alerting.notifier.sending import find_thread, make_attempt, record_attempts
 from spanhouse_alerting.runtime import Runtime
 from spanhouse_alerting.standby.deliveries import Deliveries
 
@@ -118,7 +118,8 @@ class Outbox:
     async def _attempt_while_leading(self, delivery: Delivery, destinations: Destinations) -> Attempt | None:
         """Make an attempt, but close its connection before another process can begin to send the same."""
         notification, clock = delivery.notification, self._runtime.options.clock
-        task = asyncio.create_task(make_attempt(notification, delivery.integration, destinations, clock))
+        thread = find_thread(notification, delivery.integration_id, self._notifications.values())
+        task = asyncio.create_task(make_attempt(notification, delivery.integration, destinations, clock, thread=thread))
         try:
             while not task.done() and (seconds := self._runtime.sending_seconds - _LEASE_MARGIN_SECONDS) > 0:
                 await asyncio.wait([task], timeout=min(seconds, _MAX_PAUSE_SECONDS))

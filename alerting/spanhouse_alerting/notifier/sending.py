@@ -15,7 +15,7 @@ from spanhouse_alerting.delivery.exchange import NO_RESPONSE, DeliveryError, Exc
 from spanhouse_alerting.delivery.message import Message, subject_of
 from spanhouse_alerting.delivery.smtp import SESSION_SECONDS
 from spanhouse_alerting.files.integrations import TimedIntegration
-from spanhouse_alerting.notification import Attempt, Notification
+from spanhouse_alerting.notification import FIRST_NOTIFICATION, Attempt, Notification, Thread
 from spanhouse_alerting.notifier.destinations import Destinations, Restriction, attempts_of, last_attempts
 from spanhouse_alerting.notifier.schedule import RETRY_DELAYS
 from spanhouse_alerting.receivers.email import EmailConfig
@@ -51,8 +51,9 @@ async def make_attempt(
     destinations: Destinations,
     clock: Callable[[], int],
     max_seconds: float = math.inf,
+    thread: Thread | None = None,
 ) -> Attempt:
-    """Send a notification with one integration."""
+    """Send a notification with one integration. thread: the result of `find_thread`."""
     integration, earlier = destinations.integrations_for(notification).get(name), attempts_of(notification, name)
 
     def send(exchange: Exchange) -> str:
@@ -76,12 +77,30 @@ async def make_attempt(
     accepted_recipients = earlier[-1].accepted_recipients if earlier else ()
     restriction = destinations.restrictions.get(notification.receiver, Restriction())
     exchange = Exchange(
-        seconds, accepted_recipients, len(notification.alerts) * _RENDERING_SECONDS, restriction.targets
+        seconds, accepted_recipients, len(notification.alerts) * _RENDERING_SECONDS, restriction.targets, thread
     )
     exchange.conceal(*restriction.secrets)
     attempt = await run_exchange(name, send, clock, exchange)
     _log_attempt(notification, attempt, is_first=not earlier)
     return replace(attempt, integration_id=destinations.id_of(notification.receiver, name))
+
+
+def find_thread(notification: Notification, integration_id: str, others: Iterable[Notification]) -> Thread | None:
+    """Return the thread that an earlier notification of the group has begun with an integration.
+
+    A thread that is older than all the alerts is about an earlier outage, and nobody would notice a reply to it.
+    """
+    if notification.alertmanager_reason == FIRST_NOTIFICATION:
+        return None
+    since = min((alert.fired_at or notification.created_at for alert in notification.alerts), default=0)
+    threads = [
+        (other.created_at, attempt.thread)
+        for other in others
+        if other.group_key == notification.group_key and other.receiver == notification.receiver
+        for attempt in other.attempts
+        if attempt.thread and attempt.integration_id == integration_id and other.created_at >= since
+    ]
+    return max(threads)[1] if threads else None
 
 
 def time_limit(notification: Notification, name: str, destinations: Destinations) -> float:

@@ -8,7 +8,7 @@ from pydantic import SecretStr, model_validator
 from spanhouse_runtime.config_file import Problem, Section
 
 from spanhouse_alerting.delivery.exchange import DeliveryError, truncate
-from spanhouse_alerting.delivery.http import request
+from spanhouse_alerting.delivery.http import Response, request
 from spanhouse_alerting.delivery.message import Message, without_empty
 from spanhouse_alerting.files.connections import File, SecretUrl
 from spanhouse_alerting.files.integrations import (
@@ -16,12 +16,16 @@ from spanhouse_alerting.files.integrations import (
     HttpIntegration,
     named_template,
 )
+from spanhouse_alerting.notification import Thread
 from spanhouse_alerting.receivers.markup import escape_slack
 from spanhouse_alerting.receivers.report_text import SLACK, ReportText
 
 # `chat.postMessage` reports errors with the status 200. All others are about the token or the channel.
 _TEMPORARY_ERROR = re.compile("fatal_error|internal_error|rate_?limited|request_timeout|service_unavailable")
 _MESSAGE_ERROR = re.compile("attachment|blocks|invalid_(arg|json|payload)|no_text|too_long")
+# Somebody has deleted the first message of a thread, or it can no longer be changed.
+_LOST_MESSAGE = re.compile("(message|thread)_not_found|cant_update_message|edit_window_closed|cannot_reply_to_message")
+_POST_METHOD = "chat.postMessage"
 
 
 class SlackField(Section):
@@ -61,6 +65,7 @@ class SlackConfig(HttpIntegration):
     app_token_file: File | None = None
     app_url: SecretUrl | None = None
     update_message: bool = False
+    post_updates_to_thread: bool = False
     channel: str = ""
     username: str = named_template("slack.default.username")
     color: str = named_template("slack.default.color")
@@ -102,8 +107,10 @@ class SlackConfig(HttpIntegration):
 
     def find_warnings(self) -> Iterator[Problem]:
         yield from super().find_warnings()
-        if self.update_message:
-            yield ("update_message",), "this key has no effect: each notification is a new message"
+        is_webhook = self.api_url and not self._has_token and not self.api_url.get_secret_value().endswith(_POST_METHOD)
+        for key in ("update_message", "post_updates_to_thread"):
+            if is_webhook and getattr(self, key):
+                yield (key,), "this key has no effect with an incoming webhook; use app_token"
 
     def send(self, message: Message) -> str:
         # Slack interprets markup only in text fields. Addresses and names need the original labels.
@@ -140,15 +147,38 @@ class SlackConfig(HttpIntegration):
             text=message.shorten(markup.render(self.message_text), 40_000),
             attachments=[attachment],
         )
-        return self._post(message, payload)
+        if not self.update_message and not self.post_updates_to_thread:
+            return self._post(message, payload).status
+        if message.exchange.thread:
+            try:
+                return self._continue_thread(message, payload, message.exchange.thread)
+            except DeliveryError as error:
+                if not _LOST_MESSAGE.search(str(error)):
+                    raise
+        return self._begin_thread(message, payload)
+
+    def _begin_thread(self, message: Message, payload: dict[str, object]) -> str:
+        response = self._post(message, payload)
+        match response.json:
+            case {"channel": str(channel), "ts": str(timestamp)}:  # an incoming webhook does not name its message
+                message.exchange.new_thread = Thread(channel, timestamp)
+        return response.status
+
+    def _continue_thread(self, message: Message, payload: dict[str, object], thread: Thread) -> str:
+        payload = {**payload, "channel": thread.channel}
+        if self.update_message:
+            response = self._post(message, {**payload, "ts": thread.message}, method="chat.update")
+        if self.post_updates_to_thread:
+            response = self._post(message, {**payload, "thread_ts": thread.message})
+        return response.status
 
     def send_report(self, message: Message, report: ReportText) -> str:
         attachment = {"text": report.render(SLACK, 8000), "fallback": report.title, "mrkdwn_in": ["text"]}
         payload = without_empty(channel=message.render(self.channel), text=report.title, attachments=[attachment])
-        return self._post(message, payload)
+        return self._post(message, payload).status
 
-    def _post(self, message: Message, payload: object) -> str:
-        url = message.exchange.reveal(self.api_url, self.api_url_file)
+    def _post(self, message: Message, payload: object, method: str = _POST_METHOD) -> Response:
+        url = message.exchange.reveal(self.api_url, self.api_url_file).replace(_POST_METHOD, method)
         token = message.exchange.reveal(self.app_token, self.app_token_file)
         headers = {"Authorization": f"Bearer {token}"} if token else {}
         response = request(message.exchange, url, self.http_config, payload, headers, reads_body=True)
@@ -159,7 +189,7 @@ class SlackConfig(HttpIntegration):
                 is_permanent=bool(_MESSAGE_ERROR.search(error)),
                 needs_correction=not _TEMPORARY_ERROR.search(error),
             )
-        return response.status
+        return response
 
 
 def _slack_action(action: SlackAction, message: Message) -> dict[str, object]:

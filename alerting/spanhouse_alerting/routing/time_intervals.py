@@ -25,12 +25,16 @@ def _parse_time(text: object) -> int:
     return int(text[:2]) * 60 + int(text[3:])
 
 
-def _parse_range(text: object, example: str, names: Mapping[str, int] | None = None) -> tuple[int, int]:
+def _parse_ends(text: object, example: str, names: Mapping[str, int] | None = None) -> tuple[int, int]:
     try:
         ends = [names[end] if names else int(end) for end in str(text).lower().split(":", 1)]
     except KeyError, ValueError:
         raise ValueError(f"{text!r} is not a value or a range such as {example}") from None
-    first, last = ends[0], ends[-1]
+    return ends[0], ends[-1]
+
+
+def _parse_range(text: object, example: str, names: Mapping[str, int] | None = None) -> tuple[int, int]:
+    first, last = _parse_ends(text, example, names)
     # Negative days count from the end of the month. The range must also be in order in February.
     if (first < 0 < last) or first + 28 * (first < 0) > last + 28 * (last < 0):
         raise ValueError(f"the range {text!r} ends before it starts; write it as two entries")
@@ -59,7 +63,7 @@ def _time_zone(name: str) -> tzinfo | None:
 
 
 _Minutes = Annotated[int, BeforeValidator(_parse_time)]
-_Weekdays = Annotated[tuple[int, int], BeforeValidator(lambda text: _parse_range(text, "monday:friday", _WEEKDAYS))]
+_Weekdays = Annotated[tuple[int, int], BeforeValidator(lambda text: _parse_ends(text, "monday:friday", _WEEKDAYS))]
 _Days = Annotated[tuple[int, int], BeforeValidator(_parse_days)]
 _Months = Annotated[tuple[int, int], BeforeValidator(lambda text: _parse_range(text, "may:august", _MONTHS))]
 _Years = Annotated[tuple[int, int], BeforeValidator(lambda text: _parse_range(text, "2030:2032"))]
@@ -79,7 +83,7 @@ class TimeRange(Section):
 
 
 class Period(Section):
-    """The instants whose local time satisfies all given fields. Ranges include both ends; weeks begin on Sunday.
+    """The instants whose local time satisfies all given fields. Ranges include both ends.
 
     An hour that occurs twice when daylight saving time ends counts twice, and an hour that is skipped does not count.
     """
@@ -91,6 +95,18 @@ class Period(Section):
     years: tuple[_Years, ...] | None = None
     location: Annotated[str, AfterValidator(_check_location)] = "UTC"
 
+    @property
+    def weekday_ranges(self) -> tuple[tuple[int, int], ...] | None:
+        """The weekdays in ranges within a week that begins on Sunday. `friday:monday` becomes two of them."""
+        if self.weekdays is None:
+            return None
+        ranges: list[tuple[int, int]] = []
+        for first, last in self.weekdays:
+            ranges += (
+                [(first, last)] if first <= last else [(first, _WEEKDAYS["saturday"]), (_WEEKDAYS["sunday"], last)]
+            )
+        return tuple(ranges)
+
     def contains(self, now: int) -> bool:
         local = datetime.fromtimestamp(now // 1000, _time_zone(self.location))
         after_last_day = calendar.monthrange(local.year, local.month)[1] + 1
@@ -101,7 +117,7 @@ class Period(Section):
         )
         conditions = (
             (minutes, local.hour * 60 + local.minute),
-            (self.weekdays, local.isoweekday() % 7),
+            (self.weekday_ranges, local.isoweekday() % 7),
             (days, local.day),
             (self.months, local.month),
             (self.years, local.year),

@@ -8,7 +8,7 @@ from functools import lru_cache
 import promql_parser as nodes
 from spanhouse_query.interface.logql import parse_rule, restore_logql
 from spanhouse_query.interface.metric_sources import UNUSUAL_GAUGE
-from spanhouse_query.interface.promql import format_number, strip_parentheses
+from spanhouse_query.interface.promql import format_expression, format_number, strip_parentheses
 
 # The gauge takes its threshold as a label, because it weighs the evidence for it.
 _UNUSUAL = re.compile(
@@ -38,7 +38,7 @@ def find_threshold(expr: str) -> Threshold | None:
     number = strip_parentheses(node.rhs)
     if not isinstance(number, nodes.NumberLiteral) or (node.modifier and node.modifier.return_bool):
         return None
-    query = restore_logql(strip_parentheses(node.lhs).prettify())
+    query = restore_logql(format_expression(strip_parentheses(node.lhs)))
     return Threshold(query, str(node.op), number.val) if math.isfinite(number.val) else None
 
 

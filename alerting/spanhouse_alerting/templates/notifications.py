@@ -11,6 +11,7 @@ from graphlib import CycleError, TopologicalSorter
 from importlib.resources import files
 from urllib.parse import unquote_plus
 
+from spanhouse_runtime.durations import parse_duration_ns
 from spanhouse_runtime.templates.errors import MismatchError, TemplateError, spend
 from spanhouse_runtime.templates.execution import expand
 from spanhouse_runtime.templates.formatting import format_value, join
@@ -22,6 +23,7 @@ from spanhouse_runtime.templates.syntax import Definitions, Template
 from spanhouse_runtime.templates.time_parsing import parse_time, parse_time_or_zero
 from spanhouse_runtime.templates.times import RFC_3339, Duration, Location, Time, in_zone
 from spanhouse_runtime.templates.values import Functions, Struct
+from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.templates.inspection import find_problems
@@ -186,6 +188,13 @@ def _date(layout: str, instant: Time) -> str:
     return instant.format(layout)
 
 
+def _add_duration(duration: str, instant: Time) -> int:
+    """Return a time that is moved by a duration such as `-30m`, in unix milliseconds."""
+    sign = -1 if duration.startswith("-") else 1
+    nanoseconds = sign * parse_duration_ns(re.sub("^[-+]", "", duration))
+    return instant.add(nanoseconds).nanoseconds // MILLISECOND_NS
+
+
 def _since(instant: Time) -> Duration:
     return Time(time.time_ns()).subtract(instant)
 
@@ -238,5 +247,6 @@ _FUNCTIONS: Functions = {
     "date": _date,
     "tz": in_zone,
     "since": _since,
+    "addDuration": _add_duration,
     "now": lambda: Time(time.time_ns()),
 }

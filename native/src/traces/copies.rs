@@ -6,6 +6,11 @@ use foldhash::HashSet;
 use foldhash::quality::RandomState;
 
 use super::span::Header;
+use crate::attributes::Attribute;
+use crate::wire::{Reader, Wire};
+
+/// What Jaeger adds to the spans that it stores or returns, such as a warning on one of two copies.
+const BACKEND_KEYS: [&[u8]; 3] = [b"jaeger.warnings", b"@jaeger@warnings", b"internal.span.format"];
 
 /// Keeps one of the spans that have the same content, scope and resource, and are in one request.
 pub fn remove_copies(headers: &mut Vec<Header>) {
@@ -21,6 +26,16 @@ pub fn remove_copies(headers: &mut Vec<Header>) {
     headers.retain(|span| {
         let (scope, resource) = (span.scope, span.scope.resource);
         let origin = (resource.frame.body.as_ptr(), resource.id, scope.name, scope.version);
-        !repeated_ids.contains(&hash_ids(span)) || spans.insert((origin, span.message))
+        !repeated_ids.contains(&hash_ids(span)) || spans.insert((origin, sent_fields(span.message)))
     });
+}
+
+/// Returns the fields of a span without the attributes that a backend has added. `read_headers` has validated them.
+fn sent_fields(message: &[u8]) -> Vec<(u32, Wire<'_>)> {
+    let is_added = |field: &(u32, Wire)| match *field {
+        (9, Wire::Bytes(pair)) => Attribute::read(pair).is_ok_and(|attribute| BACKEND_KEYS.contains(&attribute.key)),
+        _ => false,
+    };
+    let mut reader = Reader::new(message);
+    std::iter::from_fn(|| reader.field().ok()?).filter(|field| !is_added(field)).collect()
 }

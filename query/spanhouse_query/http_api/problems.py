@@ -80,6 +80,10 @@ def unknown_parameter(parameter: str, names: list[str]) -> Problem:
     return Problem(400, "unknown-parameter", "Unknown parameter", detail, parameter=parameter, allowed=names)
 
 
+def not_implemented(detail: str) -> Problem:
+    return Problem(501, "not-implemented", "Not implemented", detail)
+
+
 def not_found(detail: str, *, allowed: list[str] | None = None) -> Problem:
     return Problem(404, "not-found", "Not found", detail, allowed=allowed)
 

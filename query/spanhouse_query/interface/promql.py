@@ -6,6 +6,7 @@ from spanhouse_query.metrics.promql.evaluator import Evaluator
 from spanhouse_query.metrics.promql.formatting import format_number
 from spanhouse_query.metrics.promql.functions import FUNCTIONS
 from spanhouse_query.metrics.promql.missing_calls import hide_unknown
+from spanhouse_query.metrics.promql.modifiers import format_expression
 from spanhouse_query.metrics.promql.operators import evaluate_binary
 from spanhouse_query.metrics.promql.operators.elementwise import COMPARISON
 from spanhouse_query.metrics.promql.parser import (

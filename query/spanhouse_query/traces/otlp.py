@@ -33,10 +33,10 @@ def is_small(spans: Sequence[StoredSpan]) -> bool:
 
 
 async def stream_json(
-    context: RequestContext, extent: TraceExtent, page: SpanRange | None = None
+    context: RequestContext, extent: TraceExtent, page: SpanRange | None = None, *, encoder: Encoder = encode_json
 ) -> AsyncIterator[bytes]:
     """Generate the OTLP/JSON document of some traces in chunks. page: None exports all spans."""
-    async for chunk in wrap_in_object("resourceSpans", stream_json_array(encode_json, context, extent, page)):
+    async for chunk in wrap_in_object("resourceSpans", stream_json_array(encoder, context, extent, page)):
         yield chunk
 
 
@@ -54,7 +54,12 @@ async def stream_json_array(
 
 
 async def stream_protobuf(
-    context: RequestContext, extent: TraceExtent, page: SpanRange | None = None, *, part_bytes: int = RANGE_BYTES
+    context: RequestContext,
+    extent: TraceExtent,
+    page: SpanRange | None = None,
+    *,
+    part_bytes: int = RANGE_BYTES,
+    encoder: Encoder = encode_protobuf,
 ) -> AsyncIterator[bytes]:
     """Generate the binary OTLP message of some traces, in chunks.
 
@@ -65,12 +70,12 @@ async def stream_protobuf(
     """
     if part_bytes < RANGE_BYTES and extent.spans <= SMALL_TRACE:
         # Few spans rarely exceed the limit, and the query for their sizes takes longer than reading them.
-        message = await _encode(encode_protobuf, context, extent, page)
+        message = await _encode(encoder, context, extent, page)
         if len(message) <= part_bytes:
             yield message
             return
     async for span_range in split_spans(context.reader, extent, page, part_bytes):
-        yield await _encode(encode_protobuf, context, extent, span_range)
+        yield await _encode(encoder, context, extent, span_range)
 
 
 async def _encode(

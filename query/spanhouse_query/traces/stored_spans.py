@@ -154,11 +154,15 @@ def _used_columns(uses: int) -> list[str]:
     return [column for bit, columns in enumerate(_RARE_COLUMNS) if uses >> bit & 1 for column in columns]
 
 
+def _columns_sql(uses: int) -> str:
+    return ", ".join([_COMMON_COLUMNS, *_used_columns(uses)])
+
+
 def spans_sql(where: str, uses: int) -> str:
     """Build the SQL query for complete spans. uses: the bits of the rare columns to select."""
     return f"""
 SELECT
-    {", ".join([_COMMON_COLUMNS, *_used_columns(uses)])}
+    {_columns_sql(uses)}
 FROM spans_v2
 PREWHERE {where}
 """
@@ -174,6 +178,15 @@ async def read_stored_spans(
         parts = await _read_whole_traces(context, extent)
     is_small = sum(part.nbytes for part in parts) <= _MAX_BYTES_ON_EVENT_LOOP
     return _parse(parts) if is_small else await to_thread.run_sync(_parse, parts)
+
+
+async def read_first_spans(
+    context: RequestContext, where: str, order: str, limit: int, parameters: dict[str, Any]
+) -> list[StoredSpan]:
+    """Return the first spans that satisfy a condition, of any traces. where, order: SQL."""
+    sql = f"SELECT {_columns_sql(ALL_COLUMNS)} FROM spans_v2 WHERE {where} ORDER BY {order} LIMIT {limit:d}"
+    lines = await context.reader.json_lines(sql, **parameters)
+    return await to_thread.run_sync(_Lines(lines, ALL_COLUMNS).parse)
 
 
 def _parse(parts: list[_Lines]) -> list[StoredSpan]:

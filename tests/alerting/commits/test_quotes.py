@@ -34,6 +34,7 @@ IDS = {
     "ReportEntry": "incident",
     "RuleStatus": "id",
     "Silence": "id",
+    "Thread": "channel message",
 }
 FIXED_WORDS = {
     "AcceptedLevel": "family",

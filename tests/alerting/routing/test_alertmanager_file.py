@@ -71,7 +71,7 @@ def test_invalid_route(route, problem):
     [
         ("times: [{start_time: '22:00', end_time: '06:00'}]", "over midnight"),
         ("times: [{start_time: '9:00', end_time: '10:00'}]", "not a time"),
-        ("weekdays: ['saturday:sunday']", "ends before it starts"),
+        ("months: ['december:january']", "ends before it starts"),
         ("weekdays: [mon]", "such as monday:friday"),
         ("days_of_month: ['-1:5']", "ends before it starts"),
         ("days_of_month: ['0']", "not a day"),

@@ -137,6 +137,8 @@ def test_daylight_saving_time_skips_or_doubles_an_hour(day, minutes):
         ("times: [{start_time: 09:00, end_time: 24:00}]", "2030-01-01T23:59:59", "2030-01-01T08:59:59"),
         ("times: [{start_time: 09:00, end_time: 17:00}]", "2030-01-01T09:00", "2030-01-01T17:00"),
         ("weekdays: ['Monday:friday']", "2030-01-11T23:59", "2030-01-12T00:00"),
+        ("weekdays: ['friday:monday']", "2030-01-11T00:00", "2030-01-10T23:59"),
+        ("weekdays: ['friday:monday']", "2030-01-14T23:59", "2030-01-15T00:00"),
         ("weekdays: [sunday], location: Australia/Sydney", "2030-01-12T13:00", "2030-01-13T13:00"),
         ("days_of_month: ['-2:-1']", "2032-02-28T00:00", "2032-02-27T00:00"),
         ("days_of_month: ['2:-2']", "2030-04-29T00:00", "2030-04-30T00:00"),

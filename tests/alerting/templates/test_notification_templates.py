@@ -127,6 +127,7 @@ def test_expansion_equals_that_of_alertmanager(tmp_path, kind, templates):
         ('{{ .StartsAt.Compare now }} {{ eq .StartsAt.Weekday "Tuesday" }}', "-1 true"),
         ('{{ base64encode "ü??>" }} {{ base64decode "w7w_Pz4=" }}', "w7w_Pz4= ü??>"),
         ('{{ toDate "2 Jan 06 3:04:05PM Z07" "9 feb 99 1:02:03.5PM -03" }}', "1999-02-09 13:02:03.5 -0300 -0300"),
+        ('{{ $t := toDate "2006" "1970" }}{{ addDuration "90m" $t }} {{ $t | addDuration "-1.5s" }}', "5400000 -1500"),
         ('{{ (toDate "2006-01-02" "2023-02-29").IsZero }} {{ (mustToDate "15h" "7h").Hour }}', "true 7"),
         ("{{ gt (since .StartsAt).Hours 24.0 }} {{ now.After .StartsAt }}", "true true"),
         ("{{ (.StartsAt.Add 90e9).Sub .StartsAt | humanizeDuration }}", "1m 30s"),

@@ -22,6 +22,7 @@ JAEGER = {
     "/api/v3/dependencies": {},
     "/api/v3/capabilities": {},
     "/api/v3/traces": RANGE,
+    "/api/v3/spans": RANGE,
     "/api/v3/trace-summaries": RANGE,
     "/api/v3/traces/{trace_id}": {},
 }

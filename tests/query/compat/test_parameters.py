@@ -123,7 +123,6 @@ def test_invalid_value_is_refused(service, path, query, name):
         ("/tempo/api/search", {}, {"service.name": "other", "größe\n": "1"}, "service.name"),
         ("/tempo/api/search", {"tags": "name=cart"}, {"tags": "name=pay name=cart"}, "tags"),
         ("/tempo/api/metrics/query_range", {"q": "{} | rate()"}, {"instant": "true"}, "instant"),
-        ("/api/v3/traces", RANGE_OF_JAEGER, {"query.filter": "{}"}, "query.filter"),
         ("/api/v3/trace-summaries", RANGE_OF_JAEGER, {"query.pagination.pageSize": "1"}, "pageSize"),
     ],
 )

@@ -183,3 +183,14 @@ def test_equal_copies_in_one_export_count_once_and_other_spans_with_their_id_sta
     trace += [("web", original)] * 2
 
     assert requests_of("web") == {"GET /": (1, 0), "GET /other": (1, 0)}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("key", ["jaeger.warnings", "@jaeger@warnings", "internal.span.format"])
+def test_copy_with_an_addition_of_jaeger_counts_once(trace, requests_of, key):
+    original = trace.add("web", "GET /", SERVER)
+    copy = type(original).FromString(original.SerializeToString())
+    copy.attributes.add(key=key).value.string_value = "duplicate span id"
+    trace += [("web", copy)]
+
+    assert requests_of("web") == {"GET /": (1, 0)}

@@ -90,7 +90,8 @@ def _remove_labels(route: dict[str, Any]) -> None:
 
 
 def _format_period(period: Period) -> dict[str, Any]:
-    keys = period.model_dump(exclude_defaults=True)
+    # The amtool of the reported version rejects a range that passes the end of the week.
+    keys = period.model_copy(update={"weekdays": period.weekday_ranges}).model_dump(exclude_defaults=True)
     for times in keys.get("times", ()):
         times.update({key: f"{minutes // 60:02}:{minutes % 60:02}" for key, minutes in times.items()})
     for key in keys.keys() - {"times", "location"}:

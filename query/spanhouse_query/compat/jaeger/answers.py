@@ -123,11 +123,20 @@ class FindTraceSummariesResponse(BaseModel):
     summaries: list[JaegerTraceSummary]
 
 
+class FilterCapabilities(BaseModel):
+    """What a structured filter can contain."""
+
+    levels: list[str]
+    operators: list[str]
+
+
 class SearchCapabilities(BaseModel):
-    """What a search can do: work without a service, and require that one span satisfies all conditions."""
+    """What a search can do: work without a service, require that one span satisfies all conditions, and list spans."""
 
     withoutServiceName: Literal[True] = True
     sameSpanConjunction: Literal[True] = True
+    spanSearch: Literal[True] = True
+    filter: FilterCapabilities
 
 
 class GetCapabilitiesResponse(BaseModel):

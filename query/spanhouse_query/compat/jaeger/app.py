@@ -29,8 +29,7 @@ class JaegerAdapter(EndpointAdapter):
 
     async def _respond(self, request: Request) -> Response:
         response = await super()._respond(request)
-        is_version_1 = self._endpoint.error_model is JaegerRefusal
-        if is_version_1 and request.query_params.get("prettyPrint", "") not in ("", "false"):
+        if request.query_params.get("prettyPrint", "") not in ("", "false"):
             return indent_response(response)
         return response
 

@@ -18,6 +18,7 @@ from spanhouse_query.compat.jaeger.answers import (
     GetServicesResponse,
 )
 from spanhouse_query.compat.jaeger.catalogue import service_dependencies, service_names, service_operations
+from spanhouse_query.compat.jaeger.links import choose_encoder
 from spanhouse_query.compat.jaeger.messages import message_type
 from spanhouse_query.compat.jaeger.parameters import DEFAULT_TRACES, MAX_TRACES, FindTracesParameters, TraceParameters
 from spanhouse_query.compat.jaeger.search import find_extents, find_summaries
@@ -27,6 +28,7 @@ from spanhouse_query.http_api.problems import invalid_parameter, not_found
 from spanhouse_query.store_access.time_range import MAX_INT64, TimeRange
 from spanhouse_query.traces.extent import NO_TRACES, locate_traces
 from spanhouse_query.traces.otlp import stream_protobuf
+from spanhouse_query.traces.otlp_protobuf import encode_protobuf
 
 # Clients accept messages of up to 4 MiB by default.
 _PART_BYTES = 1 << 20
@@ -48,7 +50,7 @@ async def _get_dependencies(context: RequestContext, request: Any) -> AsyncItera
 
 def parse_trace_request(request: Any) -> TraceParameters:
     try:
-        return TraceParameters(trace_id=pad_trace_id(request.trace_id))
+        return TraceParameters(trace_id=pad_trace_id(request.trace_id), raw=request.raw_traces)
     except ValueError as error:
         raise invalid_parameter("trace_id", f"trace_id: {error}") from None
 
@@ -57,13 +59,15 @@ async def _get_trace(context: RequestContext, parameters: TraceParameters) -> As
     traces = await locate_traces(context.reader, [parameters.trace_id])
     if not traces:
         raise not_found("trace not found")
-    async for part in stream_protobuf(context, traces[0], part_bytes=_PART_BYTES):
+    encoder = choose_encoder(encode_protobuf, is_raw=parameters.raw)
+    async for part in stream_protobuf(context, traces[0], part_bytes=_PART_BYTES, encoder=encoder):
         yield part
 
 
 async def _find_traces(context: RequestContext, request: Any) -> AsyncIterator[bytes]:
     if traces := await find_extents(context, _query(request.query)):
-        async for part in stream_protobuf(context, sum(traces, NO_TRACES), part_bytes=_PART_BYTES):
+        encoder = choose_encoder(encode_protobuf, is_raw=request.query.raw_traces)
+        async for part in stream_protobuf(context, sum(traces, NO_TRACES), part_bytes=_PART_BYTES, encoder=encoder):
             yield part
 
 

@@ -3,7 +3,7 @@
 from typing import Annotated, Any
 
 import orjson
-from pydantic import BeforeValidator, Field, WithJsonSchema
+from pydantic import AfterValidator, BeforeValidator, Field, WithJsonSchema
 
 from spanhouse_query.http_api.parameters import Duration, Instant, Parameters, TraceSpansParameters, UnpaddedTraceId
 
@@ -36,12 +36,23 @@ Tag = Annotated[
 Tags = Annotated[
     dict[str, str], BeforeValidator(_tags), WithJsonSchema({"type": "string", "examples": ['{"error":"true"}']})
 ]
+Limit = Annotated[
+    int,
+    Field(ge=0, le=MAX_TRACES, description="Maximum number of traces, the most recent ones; 0: the default."),
+    AfterValidator(lambda limit: limit or DEFAULT_TRACES),
+]
 _ATTRIBUTES = "Attributes of the span, its resource, scope, events or links."
-_LIMIT = "Maximum number of traces. The most recent ones are returned."
+_RAW = "Whether to keep links without valid ids."
 
 
 class TraceParameters(TraceSpansParameters):
     trace_id: UnpaddedTraceId
+    raw: bool = Field(False, description=_RAW)
+
+
+class GetTraceParameters(TraceSpansParameters):
+    trace_id: UnpaddedTraceId
+    raw: bool = Field(False, alias="rawTraces", description=_RAW)
 
 
 class OfServiceParameters(Parameters):
@@ -65,8 +76,9 @@ class TracesParameters(Parameters):
     end: Instant = Field("now", validate_default=True, description="End of the time range, unix microseconds.")
     minDuration: Duration | None = Field(None, description="Minimum duration of the span.")
     maxDuration: Duration | None = Field(None, description="Maximum duration of the span.")
-    limit: int = Field(DEFAULT_TRACES, ge=1, le=MAX_TRACES, description=_LIMIT)
+    limit: Limit = DEFAULT_TRACES
     traceID: list[UnpaddedTraceId] = Field([], description="Ids of traces.")
+    raw: bool = Field(False, description=_RAW)
 
     @property
     def only_traces(self) -> tuple[str, ...]:
@@ -83,22 +95,39 @@ class DependenciesParameters(Parameters):
     lookback: int = Field(86_400_000, gt=0, le=1 << 40, description="Length of the time range in milliseconds.")
 
 
-class FindTracesParameters(Parameters):
-    """A search for traces in which one span satisfies all conditions."""
+class QueryParameters(Parameters):
+    """What the searches for traces and for spans have in common."""
 
-    unsupported = ("query.filter", "query.pagination.pageSize", "query.pagination.pageToken")
-    service: str = Field("", alias="query.serviceName", description="Service of the span.")
-    operation: str | None = Field(None, alias="query.operationName", description="Name of the span.")
-    attributes: Tags = Field({}, alias="query.attributes", description=_ATTRIBUTES)
     start: Instant = Field(alias="query.startTimeMin", description="Start of the time range.")
     end: Instant = Field(alias="query.startTimeMax", description="End of the time range.")
-    min_duration: Duration | None = Field(None, alias="query.durationMin", description="Minimum duration of the span.")
-    max_duration: Duration | None = Field(None, alias="query.durationMax", description="Maximum duration of the span.")
-    limit: int = Field(DEFAULT_TRACES, alias="query.searchDepth", ge=1, le=MAX_TRACES, description=_LIMIT)
+    filter: str = Field("", alias="query.filter", description="A structured filter of Jaeger, as JSON.")
 
     @property
     def reads_until(self) -> int:
         return self.end
+
+
+class FindSpansParameters(QueryParameters):
+    """A search for spans that start in a time range."""
+
+    page_size: int = Field(
+        DEFAULT_TRACES, alias="query.pagination.pageSize", ge=0, description="Maximum number of spans; 0: the default."
+    )
+    page_token: str = Field("", alias="query.pagination.pageToken", description="`nextPageToken` of the previous page.")
+    order_by: str = Field("", alias="query.orderBy", description="Not supported.")
+
+
+class FindTracesParameters(QueryParameters):
+    """A search for traces in which one span satisfies all conditions."""
+
+    unsupported = ("query.pagination.pageSize", "query.pagination.pageToken")
+    service: str = Field("", alias="query.serviceName", description="Service of the span.")
+    operation: str | None = Field(None, alias="query.operationName", description="Name of the span.")
+    attributes: Tags = Field({}, alias="query.attributes", description=_ATTRIBUTES)
+    min_duration: Duration | None = Field(None, alias="query.durationMin", description="Minimum duration of the span.")
+    max_duration: Duration | None = Field(None, alias="query.durationMax", description="Maximum duration of the span.")
+    limit: Limit = Field(DEFAULT_TRACES, alias="query.searchDepth")
+    raw: bool = Field(False, alias="query.rawTraces", description=_RAW)
 
 
 class TimesParameters(Parameters):

@@ -3,7 +3,8 @@
 from functools import partial
 
 from spanhouse_query.compat.jaeger.answers import JaegerServiceSummary, JaegerTraceSummary
-from spanhouse_query.compat.jaeger.parameters import FindTracesParameters
+from spanhouse_query.compat.jaeger.parameters import FindTracesParameters, QueryParameters
+from spanhouse_query.compat.jaeger.structured_filter import parse_filter
 from spanhouse_query.filters.ast import And, Attribute, Compare, Field, Node, Or, Scope
 from spanhouse_query.filters.literals import KINDS
 from spanhouse_query.filters.span_filter import SpanFilter, build_span_filter
@@ -49,12 +50,19 @@ async def find_extents(context: RequestContext, query: FindTracesParameters) -> 
     return await context.recent_data.read_traces(search, lambda extents: sum(extents, NO_TRACES).trace_ids)
 
 
-async def _build_filter(context: RequestContext, query: FindTracesParameters) -> tuple[TimeRange, SpanFilter]:
+def searched_range(context: RequestContext, query: QueryParameters) -> TimeRange:
     if query.start >= query.end:
         raise invalid_parameter("start", "the start of the time range must be earlier than its end")
     time_range = TimeRange(query.start, min(query.end, MAX_STORED_TIME))
     context.reader.note_expiry("spans", time_range.start)
+    return time_range
+
+
+async def _build_filter(context: RequestContext, query: FindTracesParameters) -> tuple[TimeRange, SpanFilter]:
+    time_range = searched_range(context, query)
     conditions = [_tag_condition(key, value) for key, value in query.attributes.items()]
+    if query.filter:
+        conditions.append(parse_filter(query.filter))
     if query.min_duration:
         conditions.append(Compare(Field("duration"), ">=", query.min_duration))
     if query.max_duration:

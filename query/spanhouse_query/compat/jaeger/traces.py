@@ -5,6 +5,7 @@ OpenTelemetry defines for Jaeger ("OpenTelemetry to Jaeger Transformation", "Map
 """
 
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping, Sequence
+from functools import partial
 from itertools import groupby
 from operator import attrgetter
 from typing import Any
@@ -12,6 +13,7 @@ from typing import Any
 import orjson
 from anyio import to_thread
 
+from spanhouse_query.compat.jaeger.links import LINK_WARNING, valid_links
 from spanhouse_query.filters.literals import KINDS, STATUSES
 from spanhouse_query.filters.nested_values import nested_message, plain_value
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -34,9 +36,9 @@ _WARNINGS = {
 }
 
 
-async def traces_json(context: RequestContext, traces: Sequence[TraceExtent]) -> AsyncIterator[bytes]:
+async def traces_json(context: RequestContext, traces: Sequence[TraceExtent], *, is_raw: bool) -> AsyncIterator[bytes]:
     """Yield traces in the JSON of Jaeger's API, in the given order and separated by commas."""
-    writer = _TraceWriter()
+    writer = _TraceWriter(partial(_span, is_raw=is_raw))
     for batch in _batches(traces):
         order = {trace_id: place for place, trace_id in enumerate(batch.trace_ids)}
         async for part in split_spans(context.reader, batch):
@@ -52,7 +54,8 @@ async def traces_json(context: RequestContext, traces: Sequence[TraceExtent]) ->
 class _TraceWriter:
     """Encoder for spans that are sorted by trace. A large trace may continue in the next call."""
 
-    def __init__(self) -> None:
+    def __init__(self, convert_span: Callable[[StoredSpan], Json]) -> None:
+        self._convert_span = convert_span
         self._trace_id = ""
         self._resource_ids: set[int] = set()
         self._processes: dict[int, bytes] = {}
@@ -70,7 +73,7 @@ class _TraceWriter:
                 self._trace_id, self._resource_ids = trace_id, set()
             trace_spans = list(group)
             self._resource_ids.update(span.resource_id for span in trace_spans)
-            chunks.append(encode_spans(_span, trace_spans))
+            chunks.append(encode_spans(self._convert_span, trace_spans))
         return b"".join(chunks)
 
     def end_trace(self) -> bytes:
@@ -97,14 +100,16 @@ def _process(resource: StoredResource) -> Json:
     return {"serviceName": resource.service, "tags": tags}
 
 
-def _span(span: StoredSpan) -> Json:
+def _span(span: StoredSpan, *, is_raw: bool) -> Json:
+    links = span.links if is_raw else valid_links(span)
+    link_warnings = [LINK_WARNING] if len(links) < len(span.links) else []
     parent = [_reference("CHILD_OF", span.trace_id, span.parent_span_id)] if span.parent_span_id else []
     return {
         "traceID": span.trace_id,
         "spanID": span.span_id,
         **({"flags": span.flags & 255} if span.flags & 255 else {}),
         "operationName": span.name,
-        "references": parent + [_reference("FOLLOWS_FROM", link.trace_id, link.span_id) for link in span.links],
+        "references": parent + [_reference("FOLLOWS_FROM", link.trace_id, link.span_id) for link in links],
         "startTime": span.ts // 1000,
         "duration": span.duration // 1000,
         "tags": [*_attribute_tags(span.attributes), *_field_tags(span)],
@@ -116,7 +121,7 @@ def _span(span: StoredSpan) -> Json:
             for event in span.events
         ],
         "processID": f"p{span.resource_id}",
-        "warnings": [text for bit, text in _WARNINGS.items() if span.marks & bit],
+        "warnings": [text for bit, text in _WARNINGS.items() if span.marks & bit] + link_warnings,
     }
 
 

@@ -52,7 +52,7 @@ async def jaeger_trace(context: RequestContext, parameters: TraceParameters) -> 
     traces = await locate_traces(context.reader, [parameters.trace_id])
     if not traces:
         raise not_found("trace not found")
-    return await _traces(context, traces)
+    return await _traces(context, traces, is_raw=parameters.raw)
 
 
 async def jaeger_traces(context: RequestContext, parameters: TracesParameters) -> Response:
@@ -60,7 +60,8 @@ async def jaeger_traces(context: RequestContext, parameters: TracesParameters) -
     if trace_ids := list(dict.fromkeys(parameters.traceID)):
         traces = await locate_traces(context.reader, trace_ids)
         stored_ids = {trace_id for trace in traces for trace_id in trace.trace_ids}
-        return await _traces(context, traces, [trace_id for trace_id in trace_ids if trace_id not in stored_ids])
+        missing_ids = [trace_id for trace_id in trace_ids if trace_id not in stored_ids]
+        return await _traces(context, traces, missing_ids, is_raw=parameters.raw)
     if not parameters.service:
         raise invalid_parameter("service", "parameter 'service' is required")
     query = FindTracesParameters.model_construct(
@@ -73,22 +74,24 @@ async def jaeger_traces(context: RequestContext, parameters: TracesParameters) -
         max_duration=parameters.maxDuration,
         limit=parameters.limit,
     )
-    return await _traces(context, await find_extents(context, query))
+    return await _traces(context, await find_extents(context, query), is_raw=parameters.raw)
 
 
-async def _traces(context: RequestContext, traces: Sequence[TraceExtent], missing_ids: Sequence[str] = ()) -> Response:
+async def _traces(
+    context: RequestContext, traces: Sequence[TraceExtent], missing_ids: Sequence[str] = (), *, is_raw: bool
+) -> Response:
     errors = [{"msg": "trace not found", "traceID": trace_id} for trace_id in missing_ids]
     if not traces:  # some clients discard the data of an answer with errors
         errors += [{"msg": warning} for warning in context.reader.warnings]
-    return await stream_response(_envelope(context, traces, orjson.dumps(errors or None)))
+    return await stream_response(_envelope(traces_json(context, traces, is_raw=is_raw), len(traces), errors))
 
 
-async def _envelope(context: RequestContext, traces: Sequence[TraceExtent], errors: bytes) -> AsyncIterator[bytes]:
+async def _envelope(traces: AsyncIterator[bytes], total: int, errors: list[dict[str, str]]) -> AsyncIterator[bytes]:
     start = b'{"data":['
-    async for text in traces_json(context, traces):
+    async for text in traces:
         yield start + text
         start = b""
-    yield start + b'],"total":%d,"limit":0,"offset":0,"errors":%b}' % (len(traces), errors)
+    yield start + b'],"total":%d,"limit":0,"offset":0,"errors":%b}' % (total, orjson.dumps(errors or None))
 
 
 _TRACES = {"application/json": {"type": "object", "required": ["data", "errors"]}}

@@ -7,6 +7,7 @@ from starlette.responses import Response
 
 from spanhouse_query.compat.jaeger.answers import (
     DependenciesResponse,
+    FilterCapabilities,
     FindTraceSummariesResponse,
     GatewayRefusal,
     GetCapabilitiesResponse,
@@ -16,13 +17,16 @@ from spanhouse_query.compat.jaeger.answers import (
 )
 from spanhouse_query.compat.jaeger.app import jaeger_endpoint
 from spanhouse_query.compat.jaeger.catalogue import service_dependencies, service_names, service_operations
+from spanhouse_query.compat.jaeger.links import choose_encoder
 from spanhouse_query.compat.jaeger.parameters import (
     FindTracesParameters,
+    GetTraceParameters,
     OperationsParameters,
     TimesParameters,
-    TraceParameters,
 )
 from spanhouse_query.compat.jaeger.search import find_extents, find_summaries
+from spanhouse_query.compat.jaeger.spans import jaeger_find_spans
+from spanhouse_query.compat.jaeger.structured_filter import LEVELS, OPERATORS
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import NoParameters
 from spanhouse_query.http_api.problems import not_found
@@ -30,6 +34,7 @@ from spanhouse_query.http_api.streaming import stream_response, wrap_in_object
 from spanhouse_query.store_access.time_range import TimeRange
 from spanhouse_query.traces.extent import NO_TRACES, TraceExtent, locate_traces
 from spanhouse_query.traces.otlp import stream_json
+from spanhouse_query.traces.otlp_json import encode_json
 
 
 async def jaeger_get_services(context: RequestContext, _: NoParameters) -> GetServicesResponse:
@@ -47,15 +52,16 @@ async def jaeger_get_dependencies(context: RequestContext, parameters: TimesPara
 
 
 async def jaeger_get_capabilities(context: RequestContext, _: NoParameters) -> GetCapabilitiesResponse:
-    return GetCapabilitiesResponse(search=SearchCapabilities())
+    filters = FilterCapabilities(levels=list(LEVELS), operators=list(OPERATORS))
+    return GetCapabilitiesResponse(search=SearchCapabilities(filter=filters))
 
 
-async def jaeger_get_trace(context: RequestContext, parameters: TraceParameters) -> Response:
-    return await _traces(context, await locate_traces(context.reader, [parameters.trace_id]))
+async def jaeger_get_trace(context: RequestContext, parameters: GetTraceParameters) -> Response:
+    return await _traces(context, await locate_traces(context.reader, [parameters.trace_id]), is_raw=parameters.raw)
 
 
 async def jaeger_find_traces(context: RequestContext, parameters: FindTracesParameters) -> Response:
-    return await _traces(context, await find_extents(context, parameters))
+    return await _traces(context, await find_extents(context, parameters), is_raw=parameters.raw)
 
 
 async def jaeger_find_trace_summaries(
@@ -64,17 +70,25 @@ async def jaeger_find_trace_summaries(
     return FindTraceSummariesResponse(summaries=await find_summaries(context, parameters))
 
 
-async def _traces(context: RequestContext, traces: Sequence[TraceExtent]) -> Response:
+async def _traces(context: RequestContext, traces: Sequence[TraceExtent], *, is_raw: bool) -> Response:
     """Return the spans of all traces in one list, as OTLP does not separate traces. Raises Problem (404) for none."""
     if not traces:
         raise not_found("No traces found")
-    return await stream_response(wrap_in_object("result", stream_json(context, sum(traces, NO_TRACES))))
+    document = stream_json(context, sum(traces, NO_TRACES), encoder=choose_encoder(encode_json, is_raw=is_raw))
+    return await stream_response(wrap_in_object("result", document))
 
 
 _TRACES = {
     "type": "object",
     "required": ["result"],
     "properties": {"result": {"type": "object", "properties": {"resourceSpans": {"type": "array"}}}},
+}
+_SPANS = {
+    "type": "object",
+    "required": ["result"],
+    "properties": {
+        "result": {"type": "object", "properties": {"spans": {"type": "object"}, "nextPageToken": {"type": "string"}}}
+    },
 }
 _endpoint = partial(jaeger_endpoint, prefix="/api/v3", error_model=GatewayRefusal)
 _traces_endpoint = partial(_endpoint, media_types={"application/json": _TRACES}, error_statuses=(404,))
@@ -85,5 +99,8 @@ ENDPOINTS = [
     _endpoint("GET /capabilities", jaeger_get_capabilities, "Jaeger 3: what it can do"),
     _traces_endpoint("GET /traces", jaeger_find_traces, "Jaeger 3: a search, with whole traces"),
     _endpoint("GET /trace-summaries", jaeger_find_trace_summaries, "Jaeger 3: a search, without spans"),
+    _endpoint(
+        "GET /spans", jaeger_find_spans, "Jaeger 3: a search for spans", media_types={"application/json": _SPANS}
+    ),
     _traces_endpoint("GET /traces/{trace_id}", jaeger_get_trace, "Jaeger 3: one trace"),
 ]

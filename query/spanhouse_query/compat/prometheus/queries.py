@@ -21,6 +21,7 @@ from spanhouse_query.metrics.clickhouse.matchers import match_groups
 from spanhouse_query.metrics.promql import LOOKBACK, BadExpression, parse, run_query
 from spanhouse_query.metrics.promql.evaluator import Evaluator
 from spanhouse_query.metrics.promql.missing_calls import hide_unknown
+from spanhouse_query.metrics.promql.modifiers import format_expression
 from spanhouse_query.metrics.promql.parser import is_range_vector, strip_parentheses
 from spanhouse_query.metrics.promql.values import Scalar, String
 from spanhouse_query.metrics.series import Matrix, Steps
@@ -59,7 +60,7 @@ async def query_range(context: RequestContext, parameters: RangeQueryParameters)
 
 
 async def format_query(context: RequestContext, parameters: FormatParameters) -> str:
-    return parse(parameters.query).prettify()
+    return format_expression(parse(parameters.query))
 
 
 async def _run(

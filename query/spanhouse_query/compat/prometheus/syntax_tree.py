@@ -9,6 +9,7 @@ from spanhouse_query.compat.prometheus.parameters import FormatParameters
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.metrics.promql import BadExpression, parse
 from spanhouse_query.metrics.promql.formatting import format_number
+from spanhouse_query.metrics.promql.modifiers import modifier_of
 from spanhouse_query.metrics.promql.parser import at_timestamp, milliseconds, selector_of
 from spanhouse_query.metrics.series import Steps
 
@@ -54,7 +55,8 @@ def _members(node: Any) -> dict[str, Any]:
             signature = {"name": function.name, "variadic": function.variadic, **types}
             return {"type": "call", "func": signature, "args": list(map(_encode, node.args))}
         case nodes.VectorSelector():
-            return {"type": "vectorSelector", "name": node.name or "", "matchers": _matchers(node), **_time(node)}
+            modifiers = {name: name == modifier_of(node) for name in ("anchored", "smoothed")} | _time(node)
+            return {"type": "vectorSelector", "name": node.name or "", "matchers": _matchers(node), **modifiers}
         case nodes.MatrixSelector():
             return _members(node.vector_selector) | {"type": "matrixSelector", "range": milliseconds(node.range)}
         case nodes.SubqueryExpr():

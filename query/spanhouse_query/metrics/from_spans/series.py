@@ -122,9 +122,9 @@ class HistogramSeries:
             return Matrix(self.labels, increase[:, :, 0], is_present).drop_empty()
         samples = self._samples()
         if query.function in FLOAT_FUNCTIONS:
-            values, is_present = apply_float_function(query.function, samples, query.steps, query.window)
+            values, is_present = apply_float_function(query, samples)
             return Matrix(self.labels, values, is_present).drop_empty()
-        histograms = apply_histogram_function(query.function, samples, query.steps, query.window)
+        histograms = apply_histogram_function(query, samples)
         return Matrix.empty(query.steps.count) if histograms is None else self._to_matrix(histograms)
 
     def samples(self, after: int, until: int) -> Sequence[RawSeries]:

@@ -107,6 +107,8 @@ class SpanMetrics:
         return Selection(series, selector.point_matchers)
 
     async def evaluate(self, selection: Selection, query: WindowQuery, grouping: Grouping | None = None) -> Matrix:
+        if query.plain.function in RATES:  # they are not extrapolated anyway
+            query = query.plain
         evaluate = partial(self._evaluate, selection, grouping)
         has_rollups = any(metric.signal == "traces" for metric, _ in _metrics_of(selection))
         resolutions = self._timelines.resolutions if has_rollups else []

@@ -29,6 +29,7 @@ from spanhouse_query.metrics.promql.label_demand import (
     call_demand,
     selector_with,
 )
+from spanhouse_query.metrics.promql.modifiers import add_ends, check_function, modifier_of
 from spanhouse_query.metrics.promql.operators import evaluate_binary, negate
 from spanhouse_query.metrics.promql.parser import at_timestamp, milliseconds, strip_parentheses
 from spanhouse_query.metrics.promql.selectors import SelectorReader
@@ -125,6 +126,8 @@ class Evaluator:
         function: a function to apply to this sample, such as `timestamp`.
         """
         query = WindowQuery(function, self._shift(node, steps), self.selectors.lookback)
+        if function == "instant" and modifier_of(node) == "smoothed":
+            query = query.extend(self.selectors.lookback, is_smoothed=True)
         return self._repeat(node, self.selectors.evaluate(selector_with(node, self._demand), query, grouping), steps)
 
     def apply_range_function(
@@ -147,6 +150,9 @@ class Evaluator:
             raise BadExpression(f"expected type range vector in call to function {function!r}")
         selector = node.vector_selector
         query = WindowQuery(function, self._shift(selector, steps), milliseconds(node.range), parameters)
+        if modifier := modifier_of(selector):
+            check_function(modifier, function)
+            query = query.extend(self.selectors.lookback, is_smoothed=modifier == "smoothed")
         return self._repeat(
             selector, self.selectors.evaluate(selector_with(selector, self._demand), query, grouping), steps
         )
@@ -162,7 +168,12 @@ class Evaluator:
                 return []
             return split_subquery(self._evaluate_inner(node, inner_steps), inner_steps)
         until = self._shift(node.vector_selector, steps).start
-        return self.selectors.samples(node.vector_selector, until - milliseconds(node.range), until)
+        after, lookback = until - milliseconds(node.range), self.selectors.lookback
+        if not (modifier := modifier_of(node.vector_selector)):
+            return self.selectors.samples(node.vector_selector, after, until)
+        is_smoothed = modifier == "smoothed"
+        samples = self.selectors.samples(node.vector_selector, after - lookback, until + lookback * is_smoothed)
+        return [add_ends(series, after, until, modifier) for series in samples if series.ts[-1] > after]
 
     def range_offset(self, node: Any, steps: Steps) -> Integers:
         """Return how far PromQL's `offset` and `@` move the end of a range vector before each time step.

@@ -8,6 +8,7 @@ from typing import Any
 import promql_parser as nodes
 
 from spanhouse_query.metrics.promql.errors import BadExpression
+from spanhouse_query.metrics.promql.modifiers import MODIFIER_LABEL, mark_modifiers
 from spanhouse_query.metrics.promql.regex import check_parentheses
 from spanhouse_query.metrics.series import METRIC_NAME, Matcher, Selector, Steps
 from spanhouse_query.metrics.series.prometheus_names import unescape_name
@@ -31,8 +32,7 @@ _MAX_MATCHERS = 1_000
 _UNSUPPORTED = {
     "the operator </": re.compile("</"),
     "the operator >/": re.compile(">/"),
-    "the modifier anchored": re.compile(r"\banchored\b"),
-    "the modifier smoothed": re.compile(r"\bsmoothed\b"),
+    "anchored or smoothed in this place": re.compile(r"\b(?:anchored|smoothed)\b"),
     "expressions as durations": re.compile(r"\[[^\[\]:]*[-+*/%^(]|\boffset\s*(?:-\s*)?(?:\(|(?:step|range|min|max)\b)"),
 }
 
@@ -50,10 +50,11 @@ def parse(text: str) -> nodes.Expr:
     nesting = sum(1 for _ in _NESTING.finditer(_MATCHERS.sub(" ", without_strings)))
     _check_count(nesting, "brackets and operators", _MAX_NESTING)
     _check_count(escaped.count("\\") + escaped.count("#"), "escapes and comments", _MAX_ESCAPES)
+    marked = mark_modifiers(escaped, _STRING.sub(_blank, escaped))
     try:
-        tree: nodes.Expr = nodes.parse(escaped)
+        tree: nodes.Expr = nodes.parse(marked)
     except ValueError as error:
-        unsupported = [name for name, syntax in _UNSUPPORTED.items() if syntax.search(without_strings)]
+        unsupported = [name for name, syntax in _UNSUPPORTED.items() if syntax.search(_STRING.sub(" ", marked))]
         problem = f"not supported: {', '.join(unsupported)}" if unsupported else error
         raise BadExpression(f'invalid parameter "query": {problem}') from None
     return tree
@@ -62,6 +63,11 @@ def parse(text: str) -> nodes.Expr:
 def _check_count(count: int, description: str, limit: int) -> None:
     if count > limit:
         raise BadExpression(f'invalid parameter "query": it has {count} {description}, and can have at most {limit}')
+
+
+def _blank(string: re.Match[str]) -> str:
+    """Replace a comment by as many spaces, and a string by as many quotes."""
+    return (" " if string[0].startswith("#") else '"') * len(string[0])
 
 
 def _escape_raw_string(string: re.Match[str]) -> str:
@@ -87,6 +93,7 @@ def selector_of(node: nodes.VectorSelector) -> Selector:
     """
     name_matcher = (Matcher(METRIC_NAME, "=", unescape_name(node.name)),) if node.name else ()
     alternatives: list[Any] = node.matchers.or_matchers or [node.matchers.matchers]
+    alternatives = [[matcher for matcher in matchers if matcher.name != MODIFIER_LABEL] for matchers in alternatives]
     _check_count(sum(map(len, alternatives)), "matchers in a selector", _MAX_MATCHERS)
     selector = Selector(tuple(name_matcher + tuple(map(_matcher, matchers)) for matchers in alternatives))
     for label in POINT_LABELS if len(alternatives) > 1 else ():

@@ -50,7 +50,7 @@ class SelectorReader:
         selection = self._select(selector_of(node), query.steps.start - query.window, query.steps.last)
         matrix = self._call(lambda: self._source.evaluate(selection, query, grouping))
         if matrix.labels:
-            check_metric_types(query.function, selection)
+            check_metric_types(query.plain.function, selection)
         return matrix
 
     def samples(self, node: VectorSelector, after: int, until: int) -> Sequence[RawSeries]:

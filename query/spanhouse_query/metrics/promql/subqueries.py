@@ -60,10 +60,10 @@ def apply_to_subquery(matrix: Matrix, inner_steps: Steps, query: WindowQuery) ->
         return Matrix(matrix.labels, values, present).drop_empty()
     native = _histogram_samples(matrix.histograms, inner_steps)
     if query.function not in FLOAT_FUNCTIONS:
-        histograms = apply_histogram_function(query.function, native, query.steps, query.window)
+        histograms = apply_histogram_function(query, native)
         histograms = None if histograms is None else histograms.mask(~present)
         return Matrix(matrix.labels, values, present, histograms).drop_empty()
-    more, has_more = apply_float_function(query.function, native, query.steps, query.window)
+    more, has_more = apply_float_function(query, native)
     if query.function not in _NOT_ADDITIVE:
         more = np.where(present, values, 0) + np.where(has_more, more, 0)
     return Matrix(matrix.labels, np.where(has_more, more, values), present | has_more).drop_empty()

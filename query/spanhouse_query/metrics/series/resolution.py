@@ -61,7 +61,9 @@ def split_by_resolution(
         count = min(remaining.count, max(0, ceil_div(end - remaining.start, remaining.step)))
         steps, remaining = remaining.split(count)
         if steps is not None:
-            yield replace(query, steps=steps), resolution
+            if query != query.plain:  # rollups lack the samples around the ends of a window
+                warn_of_estimate(resolution.name)
+            yield replace(query, steps=steps).plain, resolution
     if remaining is not None:
         yield replace(query, steps=remaining), None
 

@@ -20,6 +20,7 @@ type PointPart = Literal["value", "bucket", "sum", "count", "quantile", "histogr
 """The part of a data point that becomes a sample. `histogram` is the whole point, `info` belongs to `target_info`."""
 type Aggregation = Literal["sum", "avg", "min", "max", "count", "group"]
 
+_EXTENDED = "extended "
 _MAX_LAYOUTS = 4
 _BYTES_PER_SERIES = 600
 
@@ -135,6 +136,23 @@ class WindowQuery:
     def duration(self) -> int:
         """Milliseconds from the start of the first time window to the end of the last."""
         return self.steps.last - self.steps.start + self.window
+
+    def extend(self, lookback: int, *, is_smoothed: bool) -> WindowQuery:
+        """Return the query for a selector with `anchored` or `smoothed`, whose window has the samples next to it."""
+        window = 0 if self.function == "instant" else self.window
+        before, after = lookback, lookback if is_smoothed else 0
+        return WindowQuery(
+            _EXTENDED + self.function, self.steps.offset(-after), before + window + after, (before, after)
+        )
+
+    @property
+    def plain(self) -> WindowQuery:
+        """The query without the effect of `extend`."""
+        if not self.function.startswith(_EXTENDED):
+            return self
+        before, after = map(int, self.parameters)
+        window = self.window - before - after
+        return WindowQuery(self.function.removeprefix(_EXTENDED), self.steps.offset(after), window or before)
 
 
 @dataclass(frozen=True, slots=True)

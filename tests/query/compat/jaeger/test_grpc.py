@@ -230,3 +230,20 @@ async def test_reflection_lists_the_methods(service):
             "GetDependencies",
             "FindTraceSummaries",
         ]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("is_raw", "links"), [(False, 0), (True, 1)])
+async def test_only_raw_traces_have_links_without_ids(service, tenant, is_raw, links):
+    consumer = span(trace_id=TRACE_ID, start=START)
+    consumer.links.add(trace_id=bytes(16), span_id=bytes(8))
+    service.feed([request({"worker": [consumer]})], tenant=tenant)
+    messages = {
+        "GetTrace": message_type("GetTraceRequest")(trace_id=TRACE_ID.hex(), raw_traces=is_raw),
+        "FindTraces": search_request(raw_traces=is_raw),
+    }
+
+    async with connect(service) as channel:
+        for method, message in messages.items():
+            (part,) = await stream(channel, method, message, tenant=tenant)
+            assert len(part.resource_spans[0].scope_spans[0].spans[0].links) == links

@@ -75,7 +75,7 @@ def test_services_need_a_valid_span(service, tenant):
 def test_search_works_without_a_service(shop):
     capabilities = shop.get("/api/v3/capabilities", tenant="shop")
 
-    assert capabilities == {"search": {"withoutServiceName": True, "sameSpanConjunction": True}}
+    assert capabilities["search"].items() >= {"withoutServiceName": True, "sameSpanConjunction": True}.items()
     assert len(shop.get("/api/v3/trace-summaries", RANGE, tenant="shop")["summaries"]) == 2
 
 
@@ -91,6 +91,7 @@ def test_trace_is_otlp(shop):
     ("conditions", "traces"),
     [
         ({"query.serviceName": "web"}, 2),
+        ({"query.serviceName": "web", "query.searchDepth": 0}, 2),
         ({"query.service_name": "web", "query.num_traces": 1}, 1),
         ({"query.serviceName": "cart", "query.attributes": '{"http.route":"/cart"}', "query.searchDepth": 1}, 1),
         ({"query.operationName": "GET /cart", "query.durationMin": "40ms"}, 2),

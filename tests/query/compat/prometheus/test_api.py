@@ -70,7 +70,6 @@ def test_timestamps_have_milliseconds(service):
         ("/query", {"query": 'info({"x"})'}, 422, "execution", "the function info is not supported"),
         ("/query", {"query": 'limitk(1, {"x"})'}, 422, "execution", "the aggregation limitk is not supported"),
         ("/query", {"query": "x </ 2"}, 400, "bad_data", "not supported: the operator </"),
-        ("/query", {"query": "rate(x[5m] smoothed)"}, 400, "bad_data", "not supported: the modifier smoothed"),
         ("/query", {"query": "rate(x[2 * 5m])"}, 400, "bad_data", "not supported: expressions as durations"),
         ("/query", {"query": "x and fill(0) y"}, 400, "bad_data", "fill"),
         ("/query", {"query": "x + fill(0) 1"}, 400, "bad_data", "fill"),

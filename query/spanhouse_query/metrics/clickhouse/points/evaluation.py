@@ -150,8 +150,8 @@ def _evaluate_histograms(
     deltas: whether the metric has delta temporality.
     """
     if query.function in FLOAT_FUNCTIONS:
-        values, present = apply_float_function(query.function, native, query.steps, query.window)
+        values, present = apply_float_function(query, native)
         return Matrix(labels, values, present)
-    histograms = apply_histogram_function(query.function, native, query.steps, query.window, deltas=deltas)
+    histograms = apply_histogram_function(query, native, deltas=deltas)
     blank = Matrix.blank(labels, query.steps.count)
     return Matrix(labels, blank.values, blank.present, histograms)

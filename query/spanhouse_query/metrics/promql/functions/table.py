@@ -7,7 +7,7 @@ from spanhouse_query.metrics.promql.functions import calendar, elementwise, hist
 from spanhouse_query.metrics.series.range_functions import RANGE_FUNCTIONS
 
 FUNCTIONS: Mapping[str, Function] = {
-    **{name: range_vectors.range_function for name in RANGE_FUNCTIONS if name != "instant"},
+    **{name: range_vectors.range_function for name in RANGE_FUNCTIONS if name != "instant" and name.isidentifier()},
     "predict_linear": range_vectors.predict_linear,
     "double_exponential_smoothing": range_vectors.double_exponential_smoothing,
     "absent": vectors.absent,

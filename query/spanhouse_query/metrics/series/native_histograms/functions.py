@@ -1,7 +1,7 @@
 """PromQL range functions of native histograms, computed for all series and time steps at once."""
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 from spanhouse_storage.counter_resets import CounterPoint, has_new_start
@@ -15,9 +15,10 @@ from spanhouse_query.metrics.series.native_histograms.arithmetic import (
 )
 from spanhouse_query.metrics.series.native_histograms.matrix import HistogramMatrix
 from spanhouse_query.metrics.series.range_functions import apply_range_function
+from spanhouse_query.metrics.series.range_functions.extended import ExtendedWindows
 from spanhouse_query.metrics.series.range_functions.rate import MILLISECONDS, SampledRange
 from spanhouse_query.metrics.series.samples import Samples, Windows
-from spanhouse_query.metrics.series.steps import Steps
+from spanhouse_query.metrics.series.source import WindowQuery
 from spanhouse_query.metrics.series.window_reduction import count_flags, expand_ranges, take_values
 from spanhouse_query.store_access import compute_budget
 
@@ -150,13 +151,33 @@ def _differences(native: HistogramSamples, windows: Windows, *, add_resets: bool
 
     add_resets: whether to add the counts that were lost in counter resets.
     """
+    return sum_histograms(
+        native.histograms, _difference_terms(native, windows, add_resets=add_resets), windows.counts >= 2
+    )
+
+
+def _difference_terms(native: HistogramSamples, windows: Windows, *, add_resets: bool) -> Terms:
     present = windows.counts >= 2
     terms = [_terms(windows.high - 1, present, 1), _terms(windows.low, present, -1)]
     if add_resets and (resets := np.flatnonzero(find_resets(native))).size:
         low, high = np.searchsorted(resets, windows.low + 1), np.searchsorted(resets, windows.high)
         before_reset = expand_ranges(low.ravel(), high.ravel())
         terms.append(Terms(before_reset.cell, resets[before_reset.sample] - 1, np.ones(before_reset.cell.size)))
-    return sum_histograms(native.histograms, Terms.concatenate(terms), present)
+    return Terms.concatenate(terms)
+
+
+def _apply_extended(name: str, native: HistogramSamples, extended: ExtendedWindows) -> HistogramMatrix:
+    """Apply `instant`, `delta`, `increase` or `rate` to a selector with the modifier `anchored` or `smoothed`."""
+    # Without this, a window with one histogram would have no term, and so no scale.
+    last = _terms(extended.covering.high - 1, extended.present, 1 if name == "instant" else 0)
+    later_part = [(extended.last_interval, -extended.share_after * extended.present)]
+    terms = [last]
+    for part, weights in later_part if name == "instant" else extended.weighted_ranges():
+        counting = replace(part, high=np.where(weights == 0, part.low, part.high))
+        difference = _difference_terms(native, counting, add_resets=name != "delta")
+        terms.append(replace(difference, weight=difference.weight * weights.ravel()[difference.cell]))
+    matrix = sum_histograms(native.histograms, Terms.concatenate(terms), extended.present)
+    return _per_second(matrix, extended.plain) if name == "rate" else matrix
 
 
 def _last_two(windows: Windows) -> Windows:
@@ -191,38 +212,50 @@ _FUNCTIONS: Mapping[str, Compute] = {
 _DELTA_FUNCTIONS: Mapping[str, Compute] = {"increase": total, "rate": rate_of_deltas, "irate": idelta}
 _EVENTS: Mapping[str, Callable[[HistogramSamples], Bools]] = {"resets": find_resets, "changes": find_changes}
 
-FLOAT_FUNCTIONS = frozenset({"timestamp", "count_over_time", "present_over_time", *_EVENTS})
+FLOAT_FUNCTIONS = frozenset(
+    {"timestamp", "count_over_time", "present_over_time", *_EVENTS, "extended resets", "extended changes"}
+)
 """Functions that return numbers for histograms."""
 
 
-def apply_float_function(name: str, native: HistogramSamples, steps: Steps, window: int) -> tuple[Floats, Bools]:
+def apply_float_function(query: WindowQuery, native: HistogramSamples) -> tuple[Floats, Bools]:
     """Apply a PromQL function that returns numbers, such as `count_over_time`, to native histograms.
 
-    Return the numbers by series and time step, and an array that tells where a number exists. window: length of the
-    time window in milliseconds.
+    Return the numbers by series and time step, and an array that tells where a number exists.
     """
+    name = query.plain.function
     if name not in _EVENTS:
-        return apply_range_function(name, native.samples, steps, window)
+        return apply_range_function(name, native.samples, query.steps, query.window)
     native = drop_stale_markers(native)
-    windows = Windows.over(native.samples, steps, window)
-    return count_flags(_EVENTS[name](native), windows).astype(np.float64), windows.has_samples
+    windows = Windows.over(native.samples, query.steps, query.window)
+    present = windows.has_samples
+    if query != query.plain:
+        extended = ExtendedWindows.of(native.samples, windows, query.parameters)
+        windows, present = extended.covering, extended.present
+    return count_flags(_EVENTS[name](native), windows).astype(np.float64), present
 
 
 def apply_histogram_function(
-    name: str, native: HistogramSamples, steps: Steps, window: int, *, deltas: bool = False
+    query: WindowQuery, native: HistogramSamples, *, deltas: bool = False
 ) -> HistogramMatrix | None:
     """Apply a PromQL range function that returns histograms, such as `rate`, to native histograms.
 
-    Return the results by series and time step, or None if the function is not defined for histograms. window: length of
-    the time window in milliseconds. deltas: whether the metric has delta temporality.
+    Return the results by series and time step, or None if the function is not defined for histograms.
+    deltas: whether the metric has delta temporality.
     """
+    if deltas and query.plain.function in _DELTA_FUNCTIONS:
+        query = query.plain
+    name = query.plain.function
     compute = (_DELTA_FUNCTIONS.get(name) if deltas else None) or _FUNCTIONS.get(name)
     if compute is None:
         return None
-    if name != "instant":
+    if query.function != "instant":
         native = drop_stale_markers(native)
     with np.errstate(all="ignore"):
-        return compute(native, Windows.over(native.samples, steps, window))
+        windows = Windows.over(native.samples, query.steps, query.window)
+        if query == query.plain:
+            return compute(native, windows)
+        return _apply_extended(name, native, ExtendedWindows.of(native.samples, windows, query.parameters))
 
 
 def as_matrix(histograms: HistogramArray) -> HistogramMatrix:

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from spanhouse_query.metrics.series.arrays import Bools, Floats
-from spanhouse_query.metrics.series.range_functions import over_time, rate, regression
+from spanhouse_query.metrics.series.range_functions import extended, over_time, rate, regression
 from spanhouse_query.metrics.series.samples import Samples, Windows
 from spanhouse_query.metrics.series.steps import Steps
 
@@ -56,6 +56,17 @@ RANGE_FUNCTIONS: Mapping[str, RangeFunction] = {
     "stdvar_over_time": RangeFunction(compute=over_time.variance),
     "quantile_over_time": RangeFunction(compute=over_time.quantile),
     "mad_over_time": RangeFunction(compute=over_time.median_absolute_deviation),
+    # See `WindowQuery.extend`.
+    "extended instant": RangeFunction(compute=extended.instant, keeps_name=True),
+    "extended rate": RangeFunction(
+        compute=extended.per_second, compute_deltas=extended.rate_of_deltas, uses_start_ts=True
+    ),
+    "extended increase": RangeFunction(
+        compute=extended.increase, compute_deltas=extended.increase_of_deltas, uses_start_ts=True
+    ),
+    "extended delta": RangeFunction(compute=extended.delta),
+    "extended resets": RangeFunction(compute=extended.resets, uses_start_ts=True),
+    "extended changes": RangeFunction(compute=extended.changes),
 }
 
 
