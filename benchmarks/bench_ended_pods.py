@@ -27,7 +27,7 @@ from spanhouse_query.metrics.promql import parse, run_query
 from spanhouse_query.metrics.series import Steps
 from spanhouse_runtime.units import DAY_MS, MILLISECOND_NS, MINUTE_MS
 from spanhouse_storage import METRICS, EmbeddedConfig, QueryLimits, Store, StoreConfig, migrate, open_store
-from spanhouse_storage.frame import encode_frame
+from spanhouse_storage.ingest.frame import encode_frame
 
 from benchmarks.processes import data_directory
 from benchmarks.queries.timed_store import wait_for_merges

@@ -16,7 +16,7 @@ from pathlib import Path
 from statistics import median
 
 from opentelemetry.proto.collector.logs.v1.logs_service_pb2 import ExportLogsServiceRequest
-from spanhouse_storage.frame import read_segment
+from spanhouse_storage.ingest.frame import read_segment
 
 from benchmarks.load.requests import Request, Scenario, take
 from benchmarks.load.senders import SENDERS

@@ -22,12 +22,12 @@ import anyio
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
 from spanhouse_alerting.evaluation.evaluator import EvaluationOptions, RuleEvaluator
+from spanhouse_alerting.records.state import TenantState
 from spanhouse_alerting.rules import builtin_groups
-from spanhouse_alerting.state import TenantState
 from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_runtime.units import DAY_MS, HOUR_MS, MILLISECOND_NS, MINUTE_MS
 from spanhouse_storage import EmbeddedConfig, QueryLimits, Store, StoreConfig, migrate, open_store
-from spanhouse_storage.frame import encode_frame
+from spanhouse_storage.ingest.frame import encode_frame
 
 from benchmarks.processes import data_directory
 from benchmarks.queries.dataset import create_rollup

@@ -4,7 +4,8 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import ClassVar
 
-from spanhouse_alerting.alert import (
+from spanhouse_alerting.evaluation.transitions import begin, calm_down, fire, resolve
+from spanhouse_alerting.records.alert import (
     RESOLVED_RETENTION,
     SEVERITY_ALIASES,
     Alert,
@@ -14,9 +15,8 @@ from spanhouse_alerting.alert import (
     fingerprint,
     severity_of,
 )
-from spanhouse_alerting.evaluation.transitions import begin, calm_down, fire, resolve
-from spanhouse_alerting.record import Record
-from spanhouse_alerting.state import TenantState
+from spanhouse_alerting.records.record import Record
+from spanhouse_alerting.records.state import TenantState
 
 _EXTENSION = 5 * 60_000
 

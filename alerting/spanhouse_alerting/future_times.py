@@ -11,15 +11,15 @@ from typing import Any
 from spanhouse_runtime.clock_steps import CLOCK_TOLERANCE_MS, ClockWatch, warn_of_setback
 from spanhouse_runtime.units import MINUTE_MS
 
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.analysis.insight import Insight
-from spanhouse_alerting.announcement import Announcement
 from spanhouse_alerting.external_alerts import ExternalAlert
 from spanhouse_alerting.incidents.incident import Incident
-from spanhouse_alerting.notification import Attempt, Notification
-from spanhouse_alerting.record import Record
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.announcement import Announcement
+from spanhouse_alerting.records.notification import Attempt, Notification
+from spanhouse_alerting.records.record import Record
+from spanhouse_alerting.records.state import TenantState
 from spanhouse_alerting.routing.records import NotificationGroup
-from spanhouse_alerting.state import TenantState
 
 # Fields with a time, a tuple of times, or other objects of these types.
 _PAST_EVENTS: Mapping[type, tuple[str, ...]] = {

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import Literal
 
 from spanhouse_query.interface.metric_sources import AGENT_JOB
-from spanhouse_storage.conventions import CPU_MODE
+from spanhouse_storage.semantics.conventions import CPU_MODE
 
 type Meaning = Literal[
     "cpu_busy", "cpu_total", "memory_free", "memory_total", "disk_free", "disk_total", "disk_read_only",

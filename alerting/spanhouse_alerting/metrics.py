@@ -2,7 +2,7 @@
 
 from spanhouse_runtime.declared_metric import DeclaredMetrics, counter, gauge
 
-from spanhouse_alerting.notification import Attempt
+from spanhouse_alerting.records.notification import Attempt
 
 
 class AlertingMetrics(DeclaredMetrics):

@@ -6,9 +6,9 @@ from dataclasses import replace
 
 from spanhouse_runtime.background import start_task
 
-from spanhouse_alerting.alert import Alert, Severity, fingerprint
-from spanhouse_alerting.notification import Notification, Reason
 from spanhouse_alerting.notifier.sending import deliver
+from spanhouse_alerting.records.alert import Alert, Severity, fingerprint
+from spanhouse_alerting.records.notification import Notification, Reason
 from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.standby.member import GroupMember
 from spanhouse_alerting.tenant_scope import tenant_field

@@ -13,18 +13,18 @@ from spanhouse_storage.tenant import DEFAULT_TENANT, OWN_TENANT
 
 from spanhouse_alerting.analysis.stored_slo import StoredSlo
 from spanhouse_alerting.commits.journal import Journal
-from spanhouse_alerting.configuration import Configuration, TenantConfig
+from spanhouse_alerting.configuration.stored_receivers import add_receivers
+from spanhouse_alerting.configuration.tenants import Configuration, TenantConfig
 from spanhouse_alerting.delivery.targets import Targets
 from spanhouse_alerting.external_alerts import AlertCensor
 from spanhouse_alerting.files.rule_file import RuleGroup
 from spanhouse_alerting.files.stored_group import SOURCE, StoredGroup
 from spanhouse_alerting.metrics import AlertingMetrics
 from spanhouse_alerting.receivers.stored_receiver import StoredReceiver
+from spanhouse_alerting.records.state import TenantState
 from spanhouse_alerting.rules.overrides import RuleOverride, apply_overrides
 from spanhouse_alerting.snapshots import Snapshot, SnapshotThread
 from spanhouse_alerting.standby.member import GroupConfiguration, GroupMember
-from spanhouse_alerting.state import TenantState
-from spanhouse_alerting.stored_receivers import add_receivers
 
 _EVALUATING_TENANTS = 2
 # A request is given up when the lease ends, so none begins shortly before that.

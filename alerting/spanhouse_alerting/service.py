@@ -12,15 +12,14 @@ from spanhouse_runtime.background import start_task, stop_tasks
 from spanhouse_runtime.config_file import format_duration_ms
 from spanhouse_storage import ShardUnavailable, Store, StoreError
 from spanhouse_storage.cluster.health import find_shard_error
-from spanhouse_storage.leases import HOLD_SECONDS
+from spanhouse_storage.leases.lease import HOLD_SECONDS
 from spanhouse_storage.secret_keys import UnreadableSecret
 
-from spanhouse_alerting.acknowledgement import Acknowledgement
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.analysis import runner
 from spanhouse_alerting.analysis.stored_slo import StoredSlo
 from spanhouse_alerting.commits.journal import Journal, LeaseLost
-from spanhouse_alerting.configuration import TenantConfig
+from spanhouse_alerting.configuration.stored_receivers import add_destinations
+from spanhouse_alerting.configuration.tenants import TenantConfig
 from spanhouse_alerting.evaluation.accepted_level import AcceptedLevel
 from spanhouse_alerting.evaluation.evaluator import MAX_CATCH_UP
 from spanhouse_alerting.evaluation.status import GroupStatus
@@ -32,20 +31,21 @@ from spanhouse_alerting.incidents.request import IncidentRequest
 from spanhouse_alerting.leader.term import Term
 from spanhouse_alerting.metrics import AlertingMetrics
 from spanhouse_alerting.notices import MissingPrimary, StoreOutage, create_alert, create_notice, resolve
-from spanhouse_alerting.notification import Attempt, Notification
 from spanhouse_alerting.notifier.destinations import Destinations
 from spanhouse_alerting.notifier.sending import deliver
 from spanhouse_alerting.receivers.stored_receiver import StoredReceiver
-from spanhouse_alerting.record import Record
-from spanhouse_alerting.report import ReportSchedule
+from spanhouse_alerting.records.acknowledgement import Acknowledgement
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.notification import Attempt, Notification
+from spanhouse_alerting.records.record import Record
+from spanhouse_alerting.records.report import ReportSchedule
+from spanhouse_alerting.records.state import TenantState
 from spanhouse_alerting.routing import dispatch
 from spanhouse_alerting.rules.overrides import RuleOverride
 from spanhouse_alerting.runtime import AlertingOptions, Runtime
 from spanhouse_alerting.standby.member import Changes, Records
 from spanhouse_alerting.standby.shared_changes import SharedChanges
 from spanhouse_alerting.standby.shared_records import decode_changes, encode_changes, encode_states, is_shared
-from spanhouse_alerting.state import TenantState
-from spanhouse_alerting.stored_receivers import add_destinations
 
 logger = logging.getLogger("spanhouse")
 

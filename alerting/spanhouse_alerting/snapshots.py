@@ -7,8 +7,8 @@ from contextvars import copy_context
 from dataclasses import dataclass
 from weakref import WeakKeyDictionary
 
+from spanhouse_alerting.records.state import TenantState
 from spanhouse_alerting.routing.router import Router
-from spanhouse_alerting.state import TenantState
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,13 +10,13 @@ from statistics import median
 from typing import Any, TypeVar
 
 import anyio
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.evaluation.evaluator import EvaluationOptions, RuleEvaluator
 from spanhouse_alerting.evaluation.recording import store_series
 from spanhouse_alerting.evaluation.replay import replay
 from spanhouse_alerting.evaluation.status import RuleStatus
 from spanhouse_alerting.files.rule_file import RuleGroup
-from spanhouse_alerting.state import TenantState
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.state import TenantState
 from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_storage import EmbeddedConfig, QueryLimits, Store, StoreConfig, migrate, open_store
 

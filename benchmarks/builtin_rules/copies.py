@@ -6,7 +6,7 @@ The environments of both versions import this module, so it needs only what all 
 from __future__ import annotations
 
 from spanhouse_storage import Store
-from spanhouse_storage.write_counts import WRITE_COUNTS
+from spanhouse_storage.engine.write_counts import WRITE_COUNTS
 
 PREFIX = "copy"
 """The start of the name of each simulated system. Copies insert their number after it."""

@@ -15,7 +15,7 @@ from pathlib import Path
 
 import anyio
 from prometheus_client import CollectorRegistry
-from spanhouse_alerting.alert import Alert
+from spanhouse_alerting.records.alert import Alert
 from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.service import Alerting
 from spanhouse_server.process_tuning import freeze_imports, tune_allocator

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from spanhouse_storage import EmbeddedConfig, QueryPool, Rows, Store, StoreConfig
-from spanhouse_storage.embedded import EmbeddedEngine
+from spanhouse_storage.engine.embedded import EmbeddedEngine
 
 _TABLE = re.compile(r"\b(?:FROM|INTO) ([a-z]\w+_\w+|resources)\b")
 

@@ -18,7 +18,8 @@ from typing import Any
 
 import spanhouse_native
 from spanhouse_server.process_tuning import tune_allocator
-from spanhouse_storage import TRACES, EmbeddedConfig, Store, StoreConfig, migrate, native, open_store
+from spanhouse_storage import TRACES, EmbeddedConfig, Store, StoreConfig, migrate, open_store
+from spanhouse_storage.ingest import native
 
 from benchmarks.load.requests import Request, Scenario
 from benchmarks.processes import data_directory

@@ -20,7 +20,7 @@ from opentelemetry.proto.trace.v1.trace_pb2 import Span
 from spanhouse_runtime.units import DAY_NS, HOUR_NS, MINUTE_NS, SECOND_NS
 from spanhouse_storage import METRICS, TRACES, DataDirectory, EmbeddedConfig, Store, StoreConfig, migrate, open_store
 from spanhouse_storage.deletion.files import remove_replaced_parts
-from spanhouse_storage.engine import Signal
+from spanhouse_storage.engine.interface import Signal
 from spanhouse_storage.tables import TTLS
 
 from benchmarks.queries.timed_store import wait_for_merges

@@ -17,7 +17,7 @@ from pathlib import Path
 import anyio
 from httpx2 import ASGITransport, AsyncClient
 from prometheus_client import CollectorRegistry
-from spanhouse_alerting.configuration import Configuration
+from spanhouse_alerting.configuration.tenants import Configuration
 from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.service import Alerting
 from spanhouse_monitors.monitors import Monitors

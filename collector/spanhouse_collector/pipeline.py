@@ -6,7 +6,7 @@ from collections import deque
 from anyio import CapacityLimiter, to_thread
 from spanhouse_runtime.background import start_task
 from spanhouse_storage import DataDirectory, Store
-from spanhouse_storage.frame import encode_header, hash_body
+from spanhouse_storage.ingest.frame import encode_header, hash_body
 
 from spanhouse_collector.admission.recent_requests import MAX_REQUESTS, RecentRequests, RecentRequestsFile, request_key
 from spanhouse_collector.config import CollectorConfig

@@ -6,8 +6,8 @@ import time
 import anyio
 from prometheus_client import Gauge
 from spanhouse_storage import Store
-from spanhouse_storage.lease_keepers import LEASE_LIMITS, LeaseKeeper
-from spanhouse_storage.leases import HOLD_SECONDS
+from spanhouse_storage.leases.keepers import LEASE_LIMITS, LeaseKeeper
+from spanhouse_storage.leases.lease import HOLD_SECONDS
 
 from spanhouse_collector.background_job import BackgroundJob
 

@@ -9,11 +9,11 @@ from anyio import to_thread
 from spanhouse_runtime.units import DAY_S
 from spanhouse_storage import QueryLimits, Retention, Store
 from spanhouse_storage.config import ColdStorage
+from spanhouse_storage.engine.spare_space import SPARE_BYTES, SpareSpace
 from spanhouse_storage.size_limit.cutoffs import correct_cutoff, load_cutoff, record_cutoff, record_points_cutoff
 from spanhouse_storage.size_limit.early_moves import move_partition, select_oldest
 from spanhouse_storage.size_limit.oldest_rows import LIMITED_TABLES, POINT_TABLES, day_of, delete_before, find_cutoff
 from spanhouse_storage.size_limit.part_settings import limit_parts
-from spanhouse_storage.spare_space import SPARE_BYTES, SpareSpace
 from spanhouse_storage.table_watch import TableWatch
 from spanhouse_storage.tables import TABLES
 from spanhouse_storage.usage import Partition, read_partitions

@@ -7,7 +7,7 @@ import numpy as np
 from anyio import to_thread
 from numpy.typing import NDArray
 from spanhouse_storage.columns import Names, columns_of
-from spanhouse_storage.span_columns import ENVIRONMENT_SQL
+from spanhouse_storage.semantics.span_columns import ENVIRONMENT_SQL
 
 from spanhouse_calls.calls import Calls
 from spanhouse_calls.reading import SpanReader

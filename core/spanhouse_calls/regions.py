@@ -10,7 +10,7 @@ import numpy as np
 from numpy.typing import NDArray
 from spanhouse_runtime.units import DAY_S, MINUTE_S
 from spanhouse_storage.columns import Columns, Flags, Table
-from spanhouse_storage.span_columns import LONG_DURATIONS
+from spanhouse_storage.semantics.span_columns import LONG_DURATIONS
 
 type Minutes = NDArray[np.int64]
 type ReadColumns = Callable[[str, Mapping[str, Any]], Awaitable[Columns]]

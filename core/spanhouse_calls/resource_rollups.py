@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import numpy as np
 from numpy.typing import NDArray
-from spanhouse_storage.span_columns import HAS_FAILED, IS_TIMED, LIMITED_DURATION
+from spanhouse_storage.semantics.span_columns import HAS_FAILED, IS_TIMED, LIMITED_DURATION
 
 from spanhouse_calls.calls import DATABASE_VIEW, WORKLOAD_VIEW
 from spanhouse_calls.matching import MatchedCalls

@@ -2,7 +2,7 @@
 
 from string import Template
 
-from spanhouse_storage.span_columns import has_failed, is_bookkeeping, start_ns
+from spanhouse_storage.semantics.span_columns import has_failed, is_bookkeeping, start_ns
 
 from spanhouse_calls.spans import MODEL_PREFIX, NONE, Side
 from spanhouse_calls.unmarked_streams import MIN_STREAM_DURATION

@@ -2,7 +2,7 @@
 
 from spanhouse_storage.config import EmbeddedConfig, QueryLimits, Retention, ServerConfig, StoreConfig
 from spanhouse_storage.data_dir import DataDirectory
-from spanhouse_storage.engine import LOGS, METRICS, TRACES, Signal
+from spanhouse_storage.engine.interface import LOGS, METRICS, TRACES, Signal
 from spanhouse_storage.errors import (
     DataDirectoryBusy,
     DataRefused,
@@ -17,7 +17,7 @@ from spanhouse_storage.errors import (
 )
 from spanhouse_storage.migrations import check_schema, migrate
 from spanhouse_storage.pool import QueryPool, Rows
-from spanhouse_storage.retention import apply_retention
+from spanhouse_storage.retention.periods import apply_retention
 from spanhouse_storage.store import Store, open_store
 
 __all__ = [

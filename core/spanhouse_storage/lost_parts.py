@@ -20,10 +20,10 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from spanhouse_storage.client_settings import LOAD_SETTINGS
-from spanhouse_storage.engine import Settings, Signal
+from spanhouse_storage.cluster.layout import without_views
+from spanhouse_storage.engine.client_settings import LOAD_SETTINGS
+from spanhouse_storage.engine.interface import Settings, Signal
 from spanhouse_storage.errors import StoreError
-from spanhouse_storage.promotion.blocks import without_views
 from spanhouse_storage.sql import settings_clause
 from spanhouse_storage.store import Store
 

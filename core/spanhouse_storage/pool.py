@@ -20,7 +20,10 @@ from spanhouse_storage.cluster.layout import SINGLE_SERVER, Layout
 from spanhouse_storage.cluster.placement import reads_shards
 from spanhouse_storage.cluster.replicas import wait_for_replicas
 from spanhouse_storage.config import QueryLimits
-from spanhouse_storage.engine import Settings
+from spanhouse_storage.engine.gate import Gate
+from spanhouse_storage.engine.interface import Settings
+from spanhouse_storage.engine.spare_space import SpareSpace
+from spanhouse_storage.engine.tenant_filter import TenantFilter
 from spanhouse_storage.errors import (
     ColdQueryTimeout,
     PartUnreadable,
@@ -30,11 +33,8 @@ from spanhouse_storage.errors import (
     is_shard_down,
     query_error,
 )
-from spanhouse_storage.gate import Gate
 from spanhouse_storage.hangup import Hangup
-from spanhouse_storage.spare_space import SpareSpace
 from spanhouse_storage.sql import settings_clause, split_long_arrays
-from spanhouse_storage.tenant_filter import TenantFilter
 from spanhouse_storage.versions import LOG_COMMENT
 
 _KILL = "KILL QUERY WHERE Settings['log_comment'] = {query:String} ASYNC"

@@ -9,8 +9,8 @@ from collections.abc import Mapping
 
 from spanhouse_storage.backup.restoration import find_oldest_rows
 from spanhouse_storage.config import Retention
-from spanhouse_storage.expiry import expiry_time
-from spanhouse_storage.retention import read_ttls
+from spanhouse_storage.retention.expiry import expiry_time
+from spanhouse_storage.retention.periods import read_ttls
 from spanhouse_storage.store import Store
 from spanhouse_storage.tables import TTLS
 

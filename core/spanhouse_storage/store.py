@@ -13,30 +13,30 @@ from clickhouse_connect.driver.client import Client
 from clickhouse_connect.driver.exceptions import ClickHouseError
 from spanhouse_runtime.units import DAY_S
 
-from spanhouse_storage import native
-from spanhouse_storage.client_settings import (
-    COLLECTOR_STATEMENT_SETTINGS,
-    LOAD_SETTINGS,
-    OWN_POOL_SETTINGS,
-    SPAN_LOAD_SETTINGS,
-)
 from spanhouse_storage.cluster.layout import Layout
 from spanhouse_storage.cluster.shards import Shard, ShardMap
 from spanhouse_storage.config import EmbeddedConfig, QueryLimits, ServerConfig, StoreConfig
 from spanhouse_storage.damage.inspection import Inspection
 from spanhouse_storage.damage.register import DamageRegister
-from spanhouse_storage.embedded import EmbeddedEngine
-from spanhouse_storage.engine import METRICS, TRACES, Engine, Settings, Signal
+from spanhouse_storage.engine.client_settings import (
+    COLLECTOR_STATEMENT_SETTINGS,
+    LOAD_SETTINGS,
+    OWN_POOL_SETTINGS,
+    SPAN_LOAD_SETTINGS,
+)
+from spanhouse_storage.engine.embedded import EmbeddedEngine
+from spanhouse_storage.engine.expiry_hold import ExpiryHold
+from spanhouse_storage.engine.gate import POLL_SECONDS, Gate
+from spanhouse_storage.engine.interface import METRICS, TRACES, Engine, Settings, Signal
+from spanhouse_storage.engine.server import ServerEngine, receive_timeout
+from spanhouse_storage.engine.spare_space import SpareSpace
+from spanhouse_storage.engine.write_counts import WRITE_COUNTS
 from spanhouse_storage.errors import StoreUnavailable, insert_error, query_error
-from spanhouse_storage.expiry_hold import ExpiryHold
-from spanhouse_storage.frame import encode_frame
-from spanhouse_storage.gate import POLL_SECONDS, Gate
+from spanhouse_storage.ingest import native
+from spanhouse_storage.ingest.frame import encode_frame
+from spanhouse_storage.ingest.stored_blocks import was_upgraded_within, without_stored_blocks
 from spanhouse_storage.pool import QueryPool
-from spanhouse_storage.server import ServerEngine, receive_timeout
-from spanhouse_storage.spare_space import SpareSpace
-from spanhouse_storage.stored_blocks import was_upgraded_within, without_stored_blocks
 from spanhouse_storage.versions import LOG_COMMENT
-from spanhouse_storage.write_counts import WRITE_COUNTS
 
 _RECORDER = "recorder"
 """Inserter of the metrics that Spanhouse computes. Their refused points do not count as those of a collector."""

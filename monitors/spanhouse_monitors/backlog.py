@@ -4,8 +4,8 @@ from collections.abc import Callable
 
 from spanhouse_runtime.periodic import Job
 from spanhouse_storage import Store
-from spanhouse_storage.lease_keepers import LEASE_LIMITS
-from spanhouse_storage.leases import Lease
+from spanhouse_storage.leases.keepers import LEASE_LIMITS
+from spanhouse_storage.leases.lease import Lease
 
 MAX_BACKLOG_SECONDS = 20.0
 BACKLOG_LEASE = "backlog"

@@ -4,8 +4,8 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple, Self
 
-from spanhouse_alerting.alert import Labels, Resolution
 from spanhouse_alerting.external_alerts import ExternalAlert
+from spanhouse_alerting.records.alert import Labels, Resolution
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -7,14 +7,14 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from anyio import to_thread
-from spanhouse_alerting.alert import Labels, Resolution
 from spanhouse_alerting.external_alerts import ExternalAlert
+from spanhouse_alerting.records.alert import Labels, Resolution
 from spanhouse_alerting.service import Alerting
 from spanhouse_query.interface.tenant_data import RequestContext
 from spanhouse_runtime.periodic import Job
 from spanhouse_runtime.units import unix_milliseconds
-from spanhouse_storage.lease_keepers import LEASE_LIMITS, LeaseKeeper
-from spanhouse_storage.leases import Lease
+from spanhouse_storage.leases.keepers import LEASE_LIMITS, LeaseKeeper
+from spanhouse_storage.leases.lease import Lease
 
 from spanhouse_monitors.agreement.conditions import DOWN_ALERT, PARTIAL_ALERT, UNKNOWN_ALERT
 from spanhouse_monitors.backlog import BACKLOG_LEASE, MAX_BACKLOG_SECONDS

@@ -7,8 +7,8 @@ side, and lasts while these two send spans and no calls connect them.
 from collections.abc import Iterable, Sequence
 from typing import cast
 
-from spanhouse_alerting.alert import Labels, Resolution
 from spanhouse_alerting.external_alerts import ExternalAlert
+from spanhouse_alerting.records.alert import Labels, Resolution
 from spanhouse_query.interface.services import Partition, Place, Topology, TopologyParameters, topology
 from spanhouse_query.interface.tenant_data import RequestContext
 from spanhouse_runtime.units import DAY_MS, MILLISECOND_NS, MINUTE_MS

@@ -1,6 +1,6 @@
 //! The attributes of OpenTelemetry's semantic conventions that have had several names, up to version 1.46.
 //!
-//! The newest name comes first, and the first one that is set counts. `spanhouse_storage.conventions` has the same
+//! The newest name comes first, and the first one that is set counts. `spanhouse_storage.semantics.conventions` has the same
 //! lists for Python, which tests/native/test_conventions.py proves.
 
 macro_rules! conventions {

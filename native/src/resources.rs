@@ -10,7 +10,7 @@ use crate::frames::{Frame, MILLISECOND};
 use crate::hash::SipHash;
 use crate::wire::{Reader, Wire};
 
-/// As in spanhouse_storage/service_names.py. The first one that a resource has counts.
+/// As in spanhouse_storage/semantics/service_names.py. The first one that a resource has counts.
 const SERVICE_KEYS: [&str; 7] = [
     "service.name",
     "k8s.deployment.name",

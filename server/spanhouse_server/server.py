@@ -11,7 +11,7 @@ from urllib.parse import urlsplit
 
 from prometheus_client import CollectorRegistry
 from spanhouse_access.control import AccessControl
-from spanhouse_alerting.configuration import Configuration
+from spanhouse_alerting.configuration.tenants import Configuration
 from spanhouse_alerting.delivery.targets import Targets
 from spanhouse_alerting.http_api import endpoints as alerting_api
 from spanhouse_alerting.http_api.summary import AlertingSource

@@ -6,7 +6,8 @@ import tempfile
 from pathlib import Path
 
 from spanhouse_runtime.resources import own_resources
-from spanhouse_storage import DataDirectory, StoreError, native
+from spanhouse_storage import DataDirectory, StoreError
+from spanhouse_storage.ingest import native
 
 from spanhouse_server.configuration.settings import NO_HOME, Settings
 from spanhouse_server.configuration.sizing import memory_warnings

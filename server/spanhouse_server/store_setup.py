@@ -23,10 +23,10 @@ from spanhouse_storage import (
     migrate,
     open_store,
 )
-from spanhouse_storage.cold_storage import check_cold_storage
 from spanhouse_storage.errors import DiskFull, code_of
-from spanhouse_storage.expiry import Expiry, end_hold_if_full, is_disk_full
-from spanhouse_storage.retention import drop_expired_data, read_ttls
+from spanhouse_storage.retention.cold_storage import check_cold_storage
+from spanhouse_storage.retention.expiry import Expiry, end_hold_if_full, is_disk_full
+from spanhouse_storage.retention.periods import drop_expired_data, read_ttls
 from spanhouse_storage.retention_cutoffs import record_cutoffs
 from spanhouse_storage.secret_keys import UnreadableSecret
 from spanhouse_storage.size_limit.cutoffs import correct_cutoff, load_cutoff

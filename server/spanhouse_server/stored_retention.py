@@ -15,7 +15,7 @@ from typing import Any
 from spanhouse_runtime.units import DAY_S, format_duration_s
 from spanhouse_storage import Store
 from spanhouse_storage.backup.restoration import find_oldest_rows
-from spanhouse_storage.retention import RESTORED_DATA_STAYS, has_points_without_rollup, read_periods, read_ttls
+from spanhouse_storage.retention.periods import RESTORED_DATA_STAYS, has_points_without_rollup, read_periods, read_ttls
 from spanhouse_storage.retention_cutoffs import find_new_cutoffs, read_cutoffs
 from spanhouse_storage.tables import Period
 

@@ -60,7 +60,7 @@ def test_all_modules_and_models_of_the_server_load():
 import importlib, pkgutil
 from spanhouse_runtime.config_file import Section
 from spanhouse_server.process_tuning import cheap_imports
-from spanhouse_storage.engine_import import import_chdb
+from spanhouse_storage.engine.chdb_import import import_chdb
 
 def build(model):
     model.model_rebuild()

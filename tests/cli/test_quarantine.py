@@ -3,7 +3,7 @@ import re
 
 import pytest
 from spanhouse_collector.quarantine import Quarantine, QuarantineKind
-from spanhouse_storage.frame import encode_frame
+from spanhouse_storage.ingest.frame import encode_frame
 
 from tests.support.command import invoke_command, running_server
 from tests.support.polling import eventually

@@ -21,7 +21,7 @@ OTHER_USER = 43210
 OPEN_ENGINE = """
 import os, pathlib, sys, time
 from spanhouse_storage import EmbeddedConfig
-from spanhouse_storage.embedded import EmbeddedEngine
+from spanhouse_storage.engine.embedded import EmbeddedEngine
 
 if sys.argv[2] == "deleted":
     os.rmdir(os.getcwd())

@@ -3,7 +3,8 @@ import sys
 
 import pytest
 import spanhouse_native
-from spanhouse_storage import StoreError, native
+from spanhouse_storage import StoreError
+from spanhouse_storage.ingest import native
 
 
 @pytest.mark.slow

@@ -2,7 +2,7 @@ import pytest
 from hypothesis import given
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 from spanhouse_collector.errors import MalformedRequest
-from spanhouse_storage.frame import encode_frame, scan
+from spanhouse_storage.ingest.frame import encode_frame, scan
 
 from tests.collector.fuzz.bodies import PROTOBUF_SEEDS, protobuf
 from tests.collector.traces import canonicalize_traces, canonicalize_traces_frame, validate_traces

@@ -15,7 +15,7 @@ from spanhouse_collector.exporter.isolation import FaultIsolation
 from spanhouse_collector.quarantine import Quarantine
 from spanhouse_collector.signals import TRACES
 from spanhouse_storage import DataRefused
-from spanhouse_storage.frame import Frame, encode_frame, scan
+from spanhouse_storage.ingest.frame import Frame, encode_frame, scan
 
 from tests.collector.fault_injection import fail_calls
 from tests.collector.traces import request_body, write_segment

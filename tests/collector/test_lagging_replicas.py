@@ -12,7 +12,8 @@ import pytest
 from hypothesis import HealthCheck, Phase, given, settings
 from hypothesis import strategies as st
 from spanhouse_collector.edges.tiers import EdgeTiers
-from spanhouse_storage import TRACES, QueryLimits, StoreError, native
+from spanhouse_storage import TRACES, QueryLimits, StoreError
+from spanhouse_storage.ingest import native
 
 from tests.collector.minute_rollups import (
     MINUTE,

@@ -9,7 +9,7 @@ from spanhouse_collector.signals import METRICS
 from spanhouse_collector.write_ahead_log import LogCapacity
 from spanhouse_collector.write_ahead_log.replacement import rewrite_segment, split_segment
 from spanhouse_collector.write_ahead_log.segment import OpenSegment
-from spanhouse_storage.frame import Frame, scan
+from spanhouse_storage.ingest.frame import Frame, scan
 
 from tests.collector.fault_injection import fail_calls
 from tests.collector.traces import request_body

@@ -17,7 +17,7 @@ from spanhouse_collector.config import RollupConfig
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
 from spanhouse_collector.metric_rollup.rollup import MetricRollup
 from spanhouse_storage import QueryTimeout, Retention
-from spanhouse_storage.engine import METRICS
+from spanhouse_storage.engine.interface import METRICS
 from spanhouse_storage.pool import QueryPool
 
 from tests.collector.conftest import wait_until

@@ -49,7 +49,7 @@ async def test_edges_wait_for_the_history_of_their_minute(store, tmp_path, monke
 
 async def test_edges_do_not_hold_the_lock_of_inserts_while_queries_wait_for_the_history(store, monkeypatch):
     monkeypatch.setattr(store.telemetry_gate, "is_open", False)
-    monkeypatch.setattr("spanhouse_storage.gate._MAX_WAIT_SECONDS", 0)  # waiting raises an error
+    monkeypatch.setattr("spanhouse_storage.engine.gate._MAX_WAIT_SECONDS", 0)  # waiting raises an error
     assert await create_rollup(store).step() == []
 
 

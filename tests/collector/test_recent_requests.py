@@ -6,7 +6,7 @@ import threading
 
 import pytest
 from spanhouse_collector.admission.recent_requests import KEY_SIZE, RecentRequestsFile, request_key
-from spanhouse_storage.frame import hash_body
+from spanhouse_storage.ingest.frame import hash_body
 
 from tests.collector.conftest import wait_until
 from tests.collector.fault_injection import fail_calls

@@ -9,7 +9,7 @@ from spanhouse_collector.quarantine import Quarantine
 from spanhouse_collector.write_ahead_log import Segment
 from spanhouse_collector.write_ahead_log.recovery import recover_segments
 from spanhouse_collector.write_ahead_log.replacement import split_segment
-from spanhouse_storage.frame import Frame, encode_frame, scan
+from spanhouse_storage.ingest.frame import Frame, encode_frame, scan
 
 from tests.collector.fault_injection import fail_calls
 from tests.collector.traces import request_body

@@ -8,7 +8,7 @@ from xml.etree import ElementTree
 import pytest
 from spanhouse_cli.commands.migrate import migrate
 from spanhouse_storage.cluster.layout import Layout
-from spanhouse_storage.server import MIN_CLUSTER_VERSION
+from spanhouse_storage.engine.server import MIN_CLUSTER_VERSION
 
 from tests.deploy.conftest import DEPLOY
 from tests.deploy.manifests import (

@@ -5,7 +5,7 @@ import time
 
 import pytest
 from spanhouse_storage import TRACES, migrate
-from spanhouse_storage.frame import encode_frame
+from spanhouse_storage.ingest.frame import encode_frame
 from spanhouse_storage.lost_parts import insert_and_compare
 
 from tests.engines.engine_server import DATABASE, RELEASES, EngineServer

@@ -5,9 +5,9 @@ import math
 from dataclasses import replace
 
 import pytest
-from spanhouse_alerting.alert import Alert, Coverage
-from spanhouse_alerting.announcement import Announcement
 from spanhouse_alerting.incidents.incident import Cause, Incident
+from spanhouse_alerting.records.alert import Alert, Coverage
+from spanhouse_alerting.records.announcement import Announcement
 from spanhouse_alerting.routing.records import NotificationGroup
 from spanhouse_query.documents import Documents
 from spanhouse_runtime.units import DAY_S

@@ -3,7 +3,7 @@
 import secrets
 
 from spanhouse_storage import METRICS
-from spanhouse_storage.frame import encode_frame
+from spanhouse_storage.ingest.frame import encode_frame
 
 from tests.native.records import read_rows
 

@@ -4,7 +4,7 @@ import re
 from pathlib import Path
 
 import spanhouse_native
-from spanhouse_storage import conventions
+from spanhouse_storage.semantics import conventions
 
 TYPESCRIPT = Path(__file__).parents[2] / "ui" / "src" / "conventions.ts"
 

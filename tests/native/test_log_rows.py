@@ -15,7 +15,7 @@ from google.protobuf.message import DecodeError
 from opentelemetry.proto.collector.logs.v1.logs_service_pb2 import ExportLogsServiceRequest
 from spanhouse_storage import LOGS
 from spanhouse_storage.cluster.placement import sharding_key
-from spanhouse_storage.frame import encode_frame
+from spanhouse_storage.ingest.frame import encode_frame
 
 from tests.native.mutations import mutations
 from tests.native.records import DIRECTORY, NOW, assert_recorded, assert_same_rows, read_rows

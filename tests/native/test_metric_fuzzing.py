@@ -15,7 +15,7 @@ from spanhouse_collector.exporter.canonical import canonicalize_request
 from spanhouse_collector.signals import METRICS, Arrival
 from spanhouse_collector.signals.signal import TRUSTED_FUTURE, TRUSTED_PAST
 from spanhouse_runtime.varint import encode_varint
-from spanhouse_storage.frame import encode_frame
+from spanhouse_storage.ingest.frame import encode_frame
 
 from tests.native.metric_requests import complete_request
 from tests.native.mutations import mutations

@@ -8,7 +8,7 @@ import pytest
 from opentelemetry.proto.common.v1.common_pb2 import AnyValue, KeyValue
 from opentelemetry.proto.metrics.v1.metrics_pb2 import NumberDataPoint
 from spanhouse_storage import METRICS, DataRefused, StoreUnavailable
-from spanhouse_storage.embedded import EmbeddedEngine
+from spanhouse_storage.engine.embedded import EmbeddedEngine
 
 from tests.native import records
 from tests.native.metric_requests import complete_request, random_request

@@ -2,8 +2,8 @@
 
 import pytest
 import spanhouse_native
-from spanhouse_storage.conventions import RPC_STATUS
-from spanhouse_storage.span_columns import IMPLIED_FAILURE
+from spanhouse_storage.semantics.conventions import RPC_STATUS
+from spanhouse_storage.semantics.span_columns import IMPLIED_FAILURE
 
 from tests.support.spans import CLIENT, SERVER, request, segment, span
 

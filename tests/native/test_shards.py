@@ -4,7 +4,7 @@ import time
 
 import pytest
 import spanhouse_native
-from spanhouse_storage.frame import encode_frame
+from spanhouse_storage.ingest.frame import encode_frame
 
 from benchmarks.load.requests import Scenario
 from tests.native.records import assert_same_rows

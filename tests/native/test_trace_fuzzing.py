@@ -12,7 +12,7 @@ from google.protobuf.message import DecodeError
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 from opentelemetry.proto.common.v1.common_pb2 import AnyValue
 from spanhouse_collector.signals import TRACES, Arrival
-from spanhouse_storage.frame import encode_frame
+from spanhouse_storage.ingest.frame import encode_frame
 
 from tests.collector.fuzz.bodies import PROTOBUF_SEEDS, SEEDS
 from tests.collector.traces import canonicalize_traces

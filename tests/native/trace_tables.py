@@ -10,7 +10,7 @@ from spanhouse_calls.parts import Part
 from spanhouse_calls.qualified_names import BROKER_MARK
 from spanhouse_calls.reading import SpanReader
 from spanhouse_storage.columns import Names
-from spanhouse_storage.frame import encode_frame
+from spanhouse_storage.ingest.frame import encode_frame
 
 from tests.native.records import NOW, assert_recorded, read_rows
 

@@ -1,7 +1,8 @@
 """The cost of a request depends on its tenant and time range, not on other stored spans and log records."""
 
 import pytest
-from spanhouse_storage import LOGS, native
+from spanhouse_storage import LOGS
+from spanhouse_storage.ingest import native
 
 from tests.query.service import fresh_tenant
 from tests.support.clock import NOW

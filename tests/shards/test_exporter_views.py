@@ -4,7 +4,7 @@ from contextlib import closing
 
 import pytest
 from spanhouse_storage import Store, StoreConfig
-from spanhouse_storage.server import ServerEngine
+from spanhouse_storage.engine.server import ServerEngine
 
 from tests.storage.test_exporter_views import (  # noqa: F401 - pytest collects them
     insert_data,

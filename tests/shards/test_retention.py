@@ -8,8 +8,8 @@ import pytest
 from spanhouse_server import store_setup
 from spanhouse_server.configuration.settings import Settings
 from spanhouse_storage import StoreError, StoreUnavailable, apply_retention
-from spanhouse_storage.cold_storage import check_cold_storage
 from spanhouse_storage.config import ColdStorage
+from spanhouse_storage.retention.cold_storage import check_cold_storage
 
 from tests.collector.conftest import wait_until
 

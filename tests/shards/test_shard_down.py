@@ -4,8 +4,8 @@ from types import SimpleNamespace
 
 import pytest
 from prometheus_client import CollectorRegistry
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.external_alerts import ExternalAlert
+from spanhouse_alerting.records.alert import Alert
 from spanhouse_cli.commands.status import _format_status
 from spanhouse_query import create_app
 from spanhouse_storage import ShardUnavailable

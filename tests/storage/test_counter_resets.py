@@ -2,7 +2,7 @@ from itertools import product
 
 import numpy as np
 import pytest
-from spanhouse_storage.counter_resets import (
+from spanhouse_storage.semantics.counter_resets import (
     CounterPoint,
     has_new_start,
     has_new_start_sql,

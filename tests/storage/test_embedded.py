@@ -2,8 +2,8 @@ from contextlib import closing
 
 import pytest
 from spanhouse_storage import EmbeddedConfig, StoreUnavailable
-from spanhouse_storage.client_settings import LOAD_SETTINGS
-from spanhouse_storage.embedded import EmbeddedEngine
+from spanhouse_storage.engine.client_settings import LOAD_SETTINGS
+from spanhouse_storage.engine.embedded import EmbeddedEngine
 
 
 def test_closed_engine_releases_the_process_although_a_client_was_left_open(tmp_path):

@@ -6,9 +6,10 @@ import time
 
 import anyio
 import pytest
-from spanhouse_storage import Retention, apply_retention, expiry
-from spanhouse_storage.expiry import Expiry
-from spanhouse_storage.expiry_hold import ExpiryHold
+from spanhouse_storage import Retention, apply_retention
+from spanhouse_storage.engine.expiry_hold import ExpiryHold
+from spanhouse_storage.retention import expiry
+from spanhouse_storage.retention.expiry import Expiry
 
 from tests.support.polling import MAX_SECONDS
 

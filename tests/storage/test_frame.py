@@ -1,7 +1,7 @@
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from spanhouse_storage.frame import DamagedRange, Frame, encode_frame, encode_header, hash_body, scan
+from spanhouse_storage.ingest.frame import DamagedRange, Frame, encode_frame, encode_header, hash_body, scan
 
 TENANTS = st.text(alphabet="abcXYZ019_.-", min_size=1, max_size=64)
 BODIES = st.binary(min_size=0, max_size=400)

@@ -2,10 +2,11 @@ from contextlib import closing
 
 import anyio
 import pytest
-from spanhouse_storage import EmbeddedConfig, StoreConfig, StoreError, lease_keepers, open_store
+from spanhouse_storage import EmbeddedConfig, StoreConfig, StoreError, open_store
 from spanhouse_storage.database_move.leadership import Leadership
-from spanhouse_storage.lease_keepers import LEASE_LIMITS, BlockingLeaseKeeper, LeaseKeeper
-from spanhouse_storage.leases import HOLD_SECONDS
+from spanhouse_storage.leases import keepers as lease_keepers
+from spanhouse_storage.leases.keepers import LEASE_LIMITS, BlockingLeaseKeeper, LeaseKeeper
+from spanhouse_storage.leases.lease import HOLD_SECONDS
 
 from tests.support.replicas import Replica, create_alerting_tables, lose_request
 

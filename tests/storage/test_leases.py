@@ -4,8 +4,9 @@ from contextlib import closing
 
 import pytest
 from spanhouse_runtime.units import unix_milliseconds
-from spanhouse_storage import QueryLimits, StoreUnavailable, leases, open_store
-from spanhouse_storage.leases import HOLD_SECONDS, TAKEOVER_SECONDS, Lease
+from spanhouse_storage import QueryLimits, StoreUnavailable, open_store
+from spanhouse_storage.leases import lease as leases
+from spanhouse_storage.leases.lease import HOLD_SECONDS, TAKEOVER_SECONDS, Lease
 
 from tests.support.replicas import Replica, create_alerting_tables, lose_request, lose_response
 

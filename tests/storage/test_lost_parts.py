@@ -7,9 +7,10 @@ from contextlib import ExitStack
 import anyio
 import pytest
 from spanhouse_query.documents import Documents
-from spanhouse_storage import LOGS, METRICS, TRACES, leases
-from spanhouse_storage.frame import encode_frame
-from spanhouse_storage.leases import Lease
+from spanhouse_storage import LOGS, METRICS, TRACES
+from spanhouse_storage.ingest.frame import encode_frame
+from spanhouse_storage.leases import lease as leases
+from spanhouse_storage.leases.lease import Lease
 from spanhouse_storage.lost_parts import COMPARISONS, IDEMPOTENT_TABLES, insert_and_compare, may_have_lost_parts
 
 from tests.engines.traffic import HOUR, MINUTE, order_logs, orders, shop_metrics

@@ -17,7 +17,7 @@ from spanhouse_storage import (
     StoreUnavailable,
     open_store,
 )
-from spanhouse_storage.embedded import fix_failed_queries, fix_row_counts
+from spanhouse_storage.engine.embedded import fix_failed_queries, fix_row_counts
 from spanhouse_storage.rows import native, native_text
 
 ENDLESS = "SELECT sum(sipHash64(number)) AS s FROM numbers(1000000000000)"

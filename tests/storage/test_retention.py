@@ -3,7 +3,7 @@ from dataclasses import replace
 
 import pytest
 from spanhouse_storage import Retention, apply_retention, migrate
-from spanhouse_storage.retention import read_periods, read_unfinished_changes
+from spanhouse_storage.retention.periods import read_periods, read_unfinished_changes
 from spanhouse_storage.tables import TTLS
 
 from tests.support.polling import eventually

@@ -15,7 +15,7 @@ from spanhouse_storage import (
     open_store,
     server,
 )
-from spanhouse_storage.server import ServerEngine, receive_timeout
+from spanhouse_storage.engine.server import ServerEngine, receive_timeout
 
 from tests.clickhouse_front.process import running_front
 from tests.support.clickhouse import ClickHouse

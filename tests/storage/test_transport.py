@@ -7,8 +7,8 @@ from urllib.parse import parse_qs
 import pytest
 from spanhouse_storage import StoreUnavailable
 from spanhouse_storage.cluster.watchdog import Watchdog
+from spanhouse_storage.engine.transport import Transport
 from spanhouse_storage.sql import settings_clause
-from spanhouse_storage.transport import Transport
 from urllib3 import PoolManager
 
 

@@ -7,9 +7,9 @@ from spanhouse_storage.backup.archive import open_archive
 from spanhouse_storage.backup.creation import back_up_all
 from spanhouse_storage.backup.restoration import restoring
 from spanhouse_storage.promotion.tables import read_tables
-from spanhouse_storage.retention import TABLE_TTL, copy_retention, read_periods
+from spanhouse_storage.retention.periods import TABLE_TTL, copy_retention, read_periods
+from spanhouse_storage.retention.ttl_rules import TtlRules
 from spanhouse_storage.size_limit.part_settings import limit_parts, reset_parts
-from spanhouse_storage.ttl_rules import TtlRules
 
 DAY = 86_400
 RECOMPRESS = "toDateTime(ts) + toIntervalDay(2) RECOMPRESS CODEC(ZSTD(9))"

@@ -4,8 +4,9 @@ import logging
 
 import anyio
 import pytest
-from spanhouse_storage import TRACES, QueryLimits, StoreError, StoreUnavailable, client_settings
+from spanhouse_storage import TRACES, QueryLimits, StoreError, StoreUnavailable
 from spanhouse_storage.cluster.shards import Shard
+from spanhouse_storage.engine import client_settings
 from spanhouse_storage.errors import QueryTooLarge
 
 from tests.support.profile_server import ProfileServer, elements, fixed

@@ -5,8 +5,8 @@ from types import SimpleNamespace
 import pytest
 from spanhouse_runtime.units import MINUTE_NS
 from spanhouse_storage import StoreError
+from spanhouse_storage.engine.write_counts import VIEW_TARGETS, WriteCounts
 from spanhouse_storage.table_watch import TableWatch
-from spanhouse_storage.write_counts import VIEW_TARGETS, WriteCounts
 
 pytestmark = pytest.mark.not_on_cluster("servers have no counts")
 

@@ -43,8 +43,8 @@ from spanhouse_collector.metric_rollup.fragments import DAYS, FIVE_MINUTES, HOUR
 from spanhouse_collector.metric_rollup.histograms import HISTOGRAM_KINDS, roll_up_histograms
 from spanhouse_runtime.units import DAY_NS, DAY_S, HOUR_NS, MILLISECOND_NS, MINUTE_NS, SECOND_NS
 from spanhouse_storage import Retention, Store
-from spanhouse_storage.engine import LOGS, METRICS, TRACES, Signal
-from spanhouse_storage.retention import ttl_clauses
+from spanhouse_storage.engine.interface import LOGS, METRICS, TRACES, Signal
+from spanhouse_storage.retention.periods import ttl_clauses
 
 from tests.support import metrics
 from tests.support.logs import ERROR, INFO, logs_request, logs_segment, record

@@ -12,7 +12,7 @@ from urllib.parse import urlsplit, urlunsplit
 
 from spanhouse_storage import QueryLimits, ServerConfig, Store, StoreConfig
 from spanhouse_storage.cluster.placement import is_sharded
-from spanhouse_storage.server import ServerEngine, receive_timeout
+from spanhouse_storage.engine.server import ServerEngine, receive_timeout
 from spanhouse_storage.sql import identifier
 from spanhouse_storage.tables import PLACEMENTS
 

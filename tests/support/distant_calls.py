@@ -5,7 +5,7 @@ import time
 from typing import NamedTuple
 
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
-from spanhouse_storage.span_columns import LONG_DURATIONS
+from spanhouse_storage.semantics.span_columns import LONG_DURATIONS
 
 from tests.support.spans import CLIENT, CONSUMER, INTERNAL, PRODUCER, SECOND, SERVER, frame, request, span
 

@@ -13,8 +13,8 @@ from opentelemetry.proto.common.v1.common_pb2 import AnyValue, ArrayValue, Instr
 from opentelemetry.proto.logs.v1.logs_pb2 import LogRecord, ResourceLogs, ScopeLogs
 from opentelemetry.proto.resource.v1.resource_pb2 import Resource
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
-from spanhouse_storage import Store, engine
-from spanhouse_storage.frame import encode_frame
+from spanhouse_storage import LOGS, Store
+from spanhouse_storage.ingest.frame import encode_frame
 
 from tests.support.clock import current_time
 from tests.support.polling import eventually
@@ -83,7 +83,7 @@ def store_logs(
     with tempfile.TemporaryDirectory() as directory:
         path = Path(directory, uuid.uuid4().hex)
         path.write_bytes(logs_segment(requests, tenant=tenant, received_at=received_at))
-        store.insert_segment(path, path.name, engine.LOGS)
+        store.insert_segment(path, path.name, LOGS)
 
 
 def _count(request: ExportLogsServiceRequest) -> int:

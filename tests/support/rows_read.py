@@ -3,7 +3,7 @@
 from collections import Counter
 
 import pytest
-from spanhouse_storage import embedded
+from spanhouse_storage.engine import embedded
 
 
 @pytest.fixture

@@ -9,7 +9,7 @@ from typing import Any
 from unittest.mock import patch
 
 from spanhouse_storage import EmbeddedConfig, QueryLimits, Store, StoreConfig, open_store
-from spanhouse_storage.embedded import EmbeddedEngine
+from spanhouse_storage.engine.embedded import EmbeddedEngine
 
 from tests.support.schema import copy_schema
 

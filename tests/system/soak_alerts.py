@@ -25,7 +25,7 @@ from typing import NamedTuple
 import anyio
 from spanhouse_alerting.evaluation.recording import store_series
 from spanhouse_storage import StoreConfig, migrate, open_store
-from spanhouse_storage.leases import TAKEOVER_SECONDS
+from spanhouse_storage.leases.lease import TAKEOVER_SECONDS
 
 from tests.alerting.delivery.recipients import http_recipient
 from tests.alerting.service.files import write_files

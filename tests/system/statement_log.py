@@ -5,7 +5,7 @@ import sys
 from spanhouse_cli.main import main
 from spanhouse_collector.background_job import BackgroundJob
 from spanhouse_runtime.periodic import Job
-from spanhouse_storage.write_counts import WRITE_COUNTS
+from spanhouse_storage.engine.write_counts import WRITE_COUNTS
 
 PREFIX = "statement: "
 INTERVAL = 0.2

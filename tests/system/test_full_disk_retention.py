@@ -13,10 +13,10 @@ import pytest
 from spanhouse_server.configuration.settings import Settings
 from spanhouse_server.store_setup import prepare_for_inserts
 from spanhouse_storage import check_schema
-from spanhouse_storage.expiry_hold import ExpiryHold
+from spanhouse_storage.engine.expiry_hold import ExpiryHold
+from spanhouse_storage.engine.spare_space import SPARE_BYTES
 from spanhouse_storage.migrations.history import record_version
-from spanhouse_storage.retention import read_unfinished_changes
-from spanhouse_storage.spare_space import SPARE_BYTES
+from spanhouse_storage.retention.periods import read_unfinished_changes
 from spanhouse_storage.versions import SCHEMA_VERSION
 
 from tests.support.command import running_server

@@ -5,7 +5,7 @@ import time
 
 import pytest
 from spanhouse_storage import METRICS
-from spanhouse_storage.expiry_hold import ExpiryHold
+from spanhouse_storage.engine.expiry_hold import ExpiryHold
 
 from tests.support.command import running_server
 from tests.support.metrics import gauge, metrics_request, metrics_segment, number

@@ -1,6 +1,6 @@
 /**
  * Attributes of OpenTelemetry's semantic conventions that have had several names. The newest name comes first.
- * core/spanhouse_storage/conventions.py has the same lists, which tests/native/test_conventions.py proves.
+ * core/spanhouse_storage/semantics/conventions.py has the same lists, which tests/native/test_conventions.py proves.
  */
 
 export const ENVIRONMENT = ["deployment.environment.name", "deployment.environment"];

@@ -14,11 +14,11 @@ from spanhouse_query.interface.tenant_data import TenantQueries
 from spanhouse_runtime.config_file import Section
 from spanhouse_runtime.units import MINUTE_MS
 
-from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.analysis.insight import Finding
 from spanhouse_alerting.files.rule_file import RuleGroup, suggest_underscores
-from spanhouse_alerting.record import Record
-from spanhouse_alerting.state import TenantState
+from spanhouse_alerting.records.alert import Labels
+from spanhouse_alerting.records.record import Record
+from spanhouse_alerting.records.state import TenantState
 
 STEP = 5 * MINUTE_MS
 """Time between the runs of an analysis, and the window of the finest rollup of metrics."""

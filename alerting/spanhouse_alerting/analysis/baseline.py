@@ -16,7 +16,6 @@ from spanhouse_query.interface.tenant_data import TenantQueries
 from spanhouse_runtime.durations import parse_duration_ms
 from spanhouse_runtime.units import DAY_MS, HOUR_MS
 
-from spanhouse_alerting.alert import fingerprint
 from spanhouse_alerting.analysis.base import STEP, Result, Sample, latest_step
 from spanhouse_alerting.analysis.expected_range import (
     CONSECUTIVE_STEPS,
@@ -29,8 +28,9 @@ from spanhouse_alerting.analysis.insight import Finding
 from spanhouse_alerting.analysis.series_analysis import SeriesAnalysis, split_series
 from spanhouse_alerting.evaluation.promql import evaluate_expression
 from spanhouse_alerting.files.rule_file import RuleGroup
-from spanhouse_alerting.record import Record
-from spanhouse_alerting.state import TenantState
+from spanhouse_alerting.records.alert import fingerprint
+from spanhouse_alerting.records.record import Record
+from spanhouse_alerting.records.state import TenantState
 
 LEARNING_STEPS = HISTORY_STEPS + STEPS_PER_DAY
 _HISTORY = LEARNING_STEPS * STEP

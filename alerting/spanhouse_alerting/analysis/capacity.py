@@ -13,7 +13,6 @@ from spanhouse_query.interface.tenant_data import TenantQueries
 from spanhouse_runtime.config_file import Duration, format_duration_ms
 from spanhouse_runtime.units import DAY_MS, HOUR_MS, MINUTE_MS, ceil_div, round_up
 
-from spanhouse_alerting.alert import Labels, fingerprint
 from spanhouse_alerting.analysis.base import STEP, Result, Sample, latest_step
 from spanhouse_alerting.analysis.growth import MIN_HOURS, REACH, Growth, find_growth, hours_until_full
 from spanhouse_alerting.analysis.history import fill_gaps
@@ -22,7 +21,8 @@ from spanhouse_alerting.analysis.insight import Finding, Insight
 from spanhouse_alerting.analysis.series_analysis import SeriesAnalysis, split_series
 from spanhouse_alerting.evaluation.promql import evaluate_expression
 from spanhouse_alerting.files.rule_file import RuleGroup
-from spanhouse_alerting.state import TenantState
+from spanhouse_alerting.records.alert import Labels, fingerprint
+from spanhouse_alerting.records.state import TenantState
 
 MIN_HORIZON, MAX_HORIZON = 15 * MINUTE_MS, 366 * DAY_MS
 DEFAULT_HORIZON = 7 * DAY_MS

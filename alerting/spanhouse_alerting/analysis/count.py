@@ -25,13 +25,13 @@ from spanhouse_query.interface.series import METRIC_NAME, label_name
 from spanhouse_query.interface.tenant_data import TenantQueries, TimeRange
 from spanhouse_runtime.config_file import Duration
 from spanhouse_runtime.units import DAY_MS, MILLISECOND_NS, MINUTE_MS
-from spanhouse_storage.span_columns import START_NS
+from spanhouse_storage.semantics.span_columns import START_NS
 
-from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.analysis.base import DELAY, ConfiguredAnalysis, Result, Sample, SeriesName
 from spanhouse_alerting.analysis.insight import Finding
-from spanhouse_alerting.record import Record
-from spanhouse_alerting.state import TenantState
+from spanhouse_alerting.records.alert import Labels
+from spanhouse_alerting.records.record import Record
+from spanhouse_alerting.records.state import TenantState
 
 _MINUTES_PER_RUN = 10
 _MAX_DELAY = 3 * MINUTE_MS

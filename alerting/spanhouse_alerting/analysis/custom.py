@@ -17,11 +17,11 @@ from spanhouse_query.interface.metric_sources import metrics_of
 from spanhouse_query.interface.series import Matrix, Steps
 from spanhouse_query.interface.tenant_data import TenantQueries
 
-from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.analysis.base import STEP, Result, Sample, check_series_name, latest_step, step_samples
 from spanhouse_alerting.analysis.insight import Finding, Insight
 from spanhouse_alerting.evaluation.promql import evaluate_expression
-from spanhouse_alerting.state import TenantState
+from spanhouse_alerting.records.alert import Labels
+from spanhouse_alerting.records.state import TenantState
 
 _MAX_FINDINGS = 1000
 _MAX_SAMPLES = 20_000

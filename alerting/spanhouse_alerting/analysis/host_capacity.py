@@ -12,11 +12,11 @@ from spanhouse_query.interface.metric_sources import AGENT_JOB
 from spanhouse_query.interface.tenant_data import Reader
 from spanhouse_runtime.units import HOUR_MS, MINUTE_MS, ceil_div
 
-from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.analysis import growth
 from spanhouse_alerting.analysis.growth import Growth, find_growth, hours_until_full
 from spanhouse_alerting.analysis.senders import IDENTITY, has_no_agent
 from spanhouse_alerting.host_metrics import HOST_METRICS, sources_of
+from spanhouse_alerting.records.alert import Labels
 
 type Resource = Literal["disk", "memory"]
 _SHARE_METRICS = ["system.filesystem.utilization", "system.memory.utilization"]

@@ -4,8 +4,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
 from typing import ClassVar
 
-from spanhouse_alerting.alert import Labels, fingerprint
-from spanhouse_alerting.record import Record
+from spanhouse_alerting.records.alert import Labels, fingerprint
+from spanhouse_alerting.records.record import Record
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

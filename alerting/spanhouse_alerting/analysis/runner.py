@@ -17,8 +17,8 @@ from spanhouse_alerting.analysis.count import Count, CountTotals
 from spanhouse_alerting.analysis.custom import installed_analyses
 from spanhouse_alerting.analysis.insight import Finding, Insight
 from spanhouse_alerting.evaluation.recording import store_series
-from spanhouse_alerting.record import Record
-from spanhouse_alerting.state import TenantState
+from spanhouse_alerting.records.record import Record
+from spanhouse_alerting.records.state import TenantState
 
 _log = logging.getLogger(__name__)
 

@@ -9,10 +9,10 @@ from pydantic import AfterValidator
 from spanhouse_query.interface.promql import is_range_vector
 from spanhouse_query.interface.series import Floats, Matrix, drop_name, identity
 
-from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.analysis.base import AlertingAnalysis, Sample, SeriesName, parse_expression, step_samples
 from spanhouse_alerting.analysis.insight import Finding
 from spanhouse_alerting.files.rule_file import RuleGroup
+from spanhouse_alerting.records.alert import Labels
 
 MAX_SERIES = 200
 

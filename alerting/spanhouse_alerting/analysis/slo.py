@@ -20,7 +20,7 @@ from spanhouse_alerting.analysis.base import AlertingAnalysis, Result, latest_st
 from spanhouse_alerting.analysis.insight import Finding
 from spanhouse_alerting.evaluation.promql import evaluate_expression
 from spanhouse_alerting.files.rule_file import RuleGroup
-from spanhouse_alerting.state import TenantState
+from spanhouse_alerting.records.state import TenantState
 
 # The burn rate that both a long and a short window must exceed. The short one ends the alert soon after the failures.
 BURN_CONDITIONS = {

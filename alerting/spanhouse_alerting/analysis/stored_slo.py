@@ -6,7 +6,7 @@ from typing import ClassVar
 
 from spanhouse_alerting.analysis.slo import Slo
 from spanhouse_alerting.files.rule_file import RuleGroup
-from spanhouse_alerting.record import NamedRecord
+from spanhouse_alerting.records.record import NamedRecord
 
 
 @dataclass(frozen=True, kw_only=True)

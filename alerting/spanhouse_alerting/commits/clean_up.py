@@ -7,7 +7,7 @@ on a lagging replica, and each statement can be interrupted or repeated.
 from collections.abc import Iterable
 
 from spanhouse_storage import QueryPool
-from spanhouse_storage.leases import MAX_REPLICA_LAG
+from spanhouse_storage.leases.lease import MAX_REPLICA_LAG
 
 from spanhouse_alerting.commits.tables import CHANGES, IS_UNRETIRED, IS_VALID, LEASE, USER_CHANGES
 

@@ -6,9 +6,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from spanhouse_alerting.commits.notification_parts import join_notification, split_notification
-from spanhouse_alerting.notification import Notification
-from spanhouse_alerting.record import PastVersion, Record
-from spanhouse_alerting.state import TenantState
+from spanhouse_alerting.records.notification import Notification
+from spanhouse_alerting.records.record import PastVersion, Record
+from spanhouse_alerting.records.state import TenantState
 
 NEVER = 2**63 - 1
 # For this time after a record has expired, an older version that arrives late does not bring it back.

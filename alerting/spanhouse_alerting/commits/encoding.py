@@ -8,7 +8,7 @@ from dataclasses import fields, is_dataclass
 import numpy as np
 from pydantic import BaseModel, TypeAdapter, ValidationError
 
-from spanhouse_alerting.record import Record
+from spanhouse_alerting.records.record import Record
 
 logger = logging.getLogger(__name__)
 

@@ -8,7 +8,7 @@ from spanhouse_storage import QueryPool
 
 from spanhouse_alerting.commits.encoding import RecordDecoder, encode_key
 from spanhouse_alerting.commits.tables import CHANGES, IS_VALID, USER_CHANGES
-from spanhouse_alerting.record import Record
+from spanhouse_alerting.records.record import Record
 
 # A row is retired after it has ended, so earlier retirements need not be read.
 _MAY_BE_IN_RANGE = """

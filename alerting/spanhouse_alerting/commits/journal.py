@@ -9,14 +9,14 @@ import anyio
 from spanhouse_runtime.clock_steps import ClockWatch
 from spanhouse_runtime.units import unix_milliseconds
 from spanhouse_storage import QueryLimits, Store, StoreUnavailable
-from spanhouse_storage.leases import Epoch, Lease, new_claim_id
+from spanhouse_storage.leases.lease import Epoch, Lease, new_claim_id
 
 from spanhouse_alerting.commits.clean_up import confirm_and_retire, delete_invalid_changes
 from spanhouse_alerting.commits.current import CurrentRecords, Version
 from spanhouse_alerting.commits.encoding import RecordDecoder
 from spanhouse_alerting.commits.history import read_history
 from spanhouse_alerting.commits.tables import LEASE, Tables
-from spanhouse_alerting.record import Record
+from spanhouse_alerting.records.record import Record
 
 
 class LeaseLost(Exception):

@@ -6,9 +6,9 @@ So a retry, the history and a finished notification hold only the first alerts o
 from collections.abc import Iterator
 from dataclasses import replace
 
-from spanhouse_alerting.notification import MAX_ALERTS, Notification, NotificationPart
-from spanhouse_alerting.record import Record
-from spanhouse_alerting.state import TenantState
+from spanhouse_alerting.records.notification import MAX_ALERTS, Notification, NotificationPart
+from spanhouse_alerting.records.record import Record
+from spanhouse_alerting.records.state import TenantState
 
 
 def split_notification(notification: Notification, state: TenantState) -> list[Record]:

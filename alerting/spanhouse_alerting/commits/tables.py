@@ -6,7 +6,7 @@ from typing import Any
 
 from anyio import to_thread
 from spanhouse_storage import QueryPool
-from spanhouse_storage.leases import Epoch
+from spanhouse_storage.leases.lease import Epoch
 from spanhouse_storage.rows import encode_rows, select_row, select_rows
 from spanhouse_storage.secret_keys import RECEIVERS, SecretKeys
 

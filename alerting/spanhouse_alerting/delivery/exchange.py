@@ -17,7 +17,7 @@ from pydantic import SecretStr
 
 from spanhouse_alerting.delivery.targets import ForbiddenTarget, Targets
 from spanhouse_alerting.files.connections import TlsConfig
-from spanhouse_alerting.notification import Attempt, Thread
+from spanhouse_alerting.records.notification import Attempt, Thread
 
 TIMEOUT_SECONDS: float = 10
 """The default limit for a whole exchange, from resolving the name to the last byte of the response."""

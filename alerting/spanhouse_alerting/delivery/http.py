@@ -14,7 +14,7 @@ lazy import httpx2
 from spanhouse_alerting.delivery.exchange import DeliveryError, Exchange, read_file, run_exchange
 from spanhouse_alerting.delivery.http_connection import basic_auth, check_headers, open_response
 from spanhouse_alerting.files.connections import Connection, HttpConfig, OAuth2, check_url
-from spanhouse_alerting.notification import Attempt
+from spanhouse_alerting.records.notification import Attempt
 
 # These say nothing about the message. A proxy answers 404 during a deployment, and somebody can correct a key.
 _CORRECTABLE = (401, 403, 404, 407)

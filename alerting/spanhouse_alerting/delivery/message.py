@@ -11,10 +11,10 @@ from pathlib import Path
 
 from pydantic import SecretStr
 
-from spanhouse_alerting.alert import Alert, Labels
 from spanhouse_alerting.delivery.exchange import Exchange, single_line, truncate
 from spanhouse_alerting.delivery.http import encode_json
-from spanhouse_alerting.notification import Notification
+from spanhouse_alerting.records.alert import Alert, Labels
+from spanhouse_alerting.records.notification import Notification
 from spanhouse_alerting.templates import NotificationTemplates, Struct, TemplateError, notification_data
 from spanhouse_alerting.tenant_scope import tenant_field
 

@@ -8,9 +8,9 @@ from spanhouse_query.interface.metric_sources import UNUSUAL_GAUGE, Level, Quest
 from spanhouse_query.interface.promql import parse, selectors_in
 from spanhouse_runtime.units import SECOND_MS
 
-from spanhouse_alerting.alert import BUILTIN, Alert, Labels
-from spanhouse_alerting.record import NamedRecord
-from spanhouse_alerting.state import TenantState
+from spanhouse_alerting.records.alert import BUILTIN, Alert, Labels
+from spanhouse_alerting.records.record import NamedRecord
+from spanhouse_alerting.records.state import TenantState
 
 _RULE_LABELS = ("alertname", "severity")
 

@@ -6,7 +6,6 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from spanhouse_alerting.alert import Alert, Coverage, Labels, fingerprint, severity_of
 from spanhouse_alerting.evaluation import transitions
 from spanhouse_alerting.evaluation.accepted_level import AcceptedLevel, reports_silence
 from spanhouse_alerting.evaluation.jobs import Job
@@ -14,7 +13,8 @@ from spanhouse_alerting.evaluation.options import EvaluationOptions
 from spanhouse_alerting.evaluation.relabeled import pair_relabeled
 from spanhouse_alerting.evaluation.results import FALSE, UNKNOWN, Expand, Output, RuleResult
 from spanhouse_alerting.evaluation.rule_set import PreparedRule, RuleSet
-from spanhouse_alerting.record import PastVersion
+from spanhouse_alerting.records.alert import Alert, Coverage, Labels, fingerprint, severity_of
+from spanhouse_alerting.records.record import PastVersion
 from spanhouse_alerting.tenant_scope import alerts_page_url
 
 

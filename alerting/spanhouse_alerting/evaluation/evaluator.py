@@ -24,7 +24,6 @@ from spanhouse_query.interface.tenant_data import TenantQueries
 from spanhouse_runtime.clock_steps import CLOCK_TOLERANCE_MS, warn_of_setback
 from spanhouse_runtime.units import HOUR_MS, MINUTE_MS, SECOND_MS
 
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.evaluation.accepted_level import AcceptedLevel, list_levels
 from spanhouse_alerting.evaluation.alert_tracker import AlertTracker
 from spanhouse_alerting.evaluation.former_names import add_former_names
@@ -38,8 +37,9 @@ from spanhouse_alerting.evaluation.service_labels import add_service_labels
 from spanhouse_alerting.evaluation.status import GroupStatus, Health, RuleStatus
 from spanhouse_alerting.evaluation.unusual import UnusualReader
 from spanhouse_alerting.files.rule_file import RuleGroup
-from spanhouse_alerting.record import Record
-from spanhouse_alerting.state import TenantState
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.record import Record
+from spanhouse_alerting.records.state import TenantState
 
 __all__ = ["MAX_CATCH_UP", "EvaluationOptions", "RuleEvaluator"]
 

@@ -7,8 +7,8 @@ from dataclasses import replace
 from spanhouse_query.interface.metric_sources import NODE_LABELS, list_renamings
 from spanhouse_query.interface.tenant_data import TenantQueries
 
-from spanhouse_alerting.alert import Alert, FormerName
 from spanhouse_alerting.evaluation.promql import QUERY_ERRORS
+from spanhouse_alerting.records.alert import Alert, FormerName
 
 
 async def add_former_names(queries: TenantQueries, now: int, alerts: Sequence[Alert]) -> Sequence[Alert]:

@@ -2,11 +2,11 @@
 
 from dataclasses import replace
 
-from spanhouse_alerting.alert import Alert, fingerprint
 from spanhouse_alerting.evaluation import transitions
 from spanhouse_alerting.evaluation.alert_tracker import AlertTracker
 from spanhouse_alerting.evaluation.rule_set import PreparedGroup
 from spanhouse_alerting.evaluation.status import GroupStatus
+from spanhouse_alerting.records.alert import Alert, fingerprint
 
 ALERT_NAME = "RuleGroupFailing"
 MAX_FAILURES = 3

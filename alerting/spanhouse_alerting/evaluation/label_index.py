@@ -10,7 +10,7 @@ from spanhouse_query.interface.promql import EventLoopCaller
 from spanhouse_query.interface.series import Grouping, Matcher, Matrix, Selector, aggregate
 from spanhouse_query.interface.tenant_data import Reader
 
-from spanhouse_alerting.alert import Labels
+from spanhouse_alerting.records.alert import Labels
 
 type FilterValues = Callable[[Sequence[str], Matcher], set[str]]
 

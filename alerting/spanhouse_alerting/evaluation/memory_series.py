@@ -15,8 +15,8 @@ from spanhouse_query.interface.series import (
 )
 from spanhouse_query.interface.tenant_data import charge_cells
 
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.evaluation.rule_set import ALERTS
+from spanhouse_alerting.records.alert import Alert
 
 
 def apply_to_series(matrix: Matrix, steps: Steps, query: WindowQuery) -> Matrix:

@@ -12,12 +12,12 @@ from spanhouse_query.interface.series import METRIC_NAME, Bools, Matcher, Select
 from spanhouse_runtime.regex import matches_whole
 from spanhouse_storage import StoreUnavailable
 
-from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.evaluation.jobs import Job
 from spanhouse_alerting.evaluation.options import EvaluationOptions
 from spanhouse_alerting.evaluation.promql import QUERY_ERRORS
 from spanhouse_alerting.evaluation.results import Inputs, RuleResult
 from spanhouse_alerting.evaluation.rule_set import PreparedRule, RuleSet
+from spanhouse_alerting.records.alert import Labels
 
 
 @dataclass(slots=True)

@@ -5,8 +5,8 @@ from dataclasses import dataclass, field
 
 from spanhouse_storage.tenant import DEFAULT_TENANT
 
-from spanhouse_alerting.alert import SEVERITY_ALIASES, Labels, Severity
 from spanhouse_alerting.files.rule_file import RuleGroup
+from spanhouse_alerting.records.alert import SEVERITY_ALIASES, Labels, Severity
 
 
 @dataclass(frozen=True, slots=True)

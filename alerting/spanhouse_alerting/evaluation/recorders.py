@@ -7,11 +7,11 @@ import numpy as np
 from spanhouse_query.interface.series import Matrix, Steps, WindowQuery, identity, merge_duplicates
 from spanhouse_query.interface.tenant_data import TenantQueries
 
-from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.evaluation.jobs import Job
 from spanhouse_alerting.evaluation.memory_series import apply_to_series
 from spanhouse_alerting.evaluation.recording import Sample, store_series
 from spanhouse_alerting.evaluation.results import FALSE, RuleResult
+from spanhouse_alerting.records.alert import Labels
 
 
 class StoreRecorder:

@@ -9,9 +9,9 @@ from opentelemetry.proto.common.v1.common_pb2 import AnyValue, KeyValue
 from opentelemetry.proto.metrics.v1.metrics_pb2 import DATA_POINT_FLAGS_NO_RECORDED_VALUE_MASK, Gauge
 from spanhouse_query.interface.series import METRIC_NAME
 from spanhouse_storage import Store
-from spanhouse_storage.metric_units import RECORDED
+from spanhouse_storage.semantics.metric_units import RECORDED
 
-from spanhouse_alerting.alert import Labels
+from spanhouse_alerting.records.alert import Labels
 
 type Sample = tuple[Labels, int, float | None]
 """Labels with `__name__`, time and value. None is a staleness marker, which ends the series at once."""

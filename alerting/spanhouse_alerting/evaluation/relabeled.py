@@ -10,9 +10,9 @@ from functools import cache
 
 from spanhouse_query.interface.series import Steps
 
-from spanhouse_alerting.alert import Alert, Labels, fingerprint
 from spanhouse_alerting.evaluation.jobs import Job
 from spanhouse_alerting.evaluation.results import Inputs, RuleResult
+from spanhouse_alerting.records.alert import Alert, Labels, fingerprint
 
 
 def create_previous_check(

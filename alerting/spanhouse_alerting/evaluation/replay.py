@@ -9,7 +9,6 @@ from spanhouse_query.interface.series import Steps
 from spanhouse_query.interface.tenant_data import TenantQueries
 from spanhouse_runtime.units import round_up
 
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.evaluation.alert_tracker import AlertTracker
 from spanhouse_alerting.evaluation.jobs import Job
 from spanhouse_alerting.evaluation.options import EvaluationOptions
@@ -17,6 +16,7 @@ from spanhouse_alerting.evaluation.round import Round
 from spanhouse_alerting.evaluation.rule_set import PreparedRule, RuleSet
 from spanhouse_alerting.evaluation.status import RuleStatus
 from spanhouse_alerting.files.rule_file import RuleGroup
+from spanhouse_alerting.records.alert import Alert
 
 MAX_INSTANTS = 100_000
 

@@ -8,8 +8,8 @@ import numpy as np
 from spanhouse_query.interface.series import METRIC_NAME, Bools, Identity, Integers, Matrix, Selector, Steps, identity
 from spanhouse_query.interface.tenant_data import charge_cells
 
-from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.evaluation.rule_set import PreparedRule
+from spanhouse_alerting.records.alert import Labels
 
 FALSE, UNKNOWN = -1, -2
 """What an output has instead of a row where the expression does not return it, or where the rule fails."""

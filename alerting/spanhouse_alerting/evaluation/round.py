@@ -18,7 +18,6 @@ from spanhouse_query.interface.tenant_data import Reader, TenantQueries, check_d
 from spanhouse_runtime.units import SECOND_MS
 from spanhouse_storage import QueryTimeout, StoreError, StoreUnavailable
 
-from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.evaluation.alert_tracker import AlertTracker, Observation
 from spanhouse_alerting.evaluation.catalogue import Catalogue
 from spanhouse_alerting.evaluation.expression import Expression
@@ -38,6 +37,7 @@ from spanhouse_alerting.evaluation.shared_reads import SharedReader
 from spanhouse_alerting.evaluation.status import RuleStatus
 from spanhouse_alerting.evaluation.unusual import UnusualReader
 from spanhouse_alerting.evaluation.waiting import Wait
+from spanhouse_alerting.records.alert import Labels
 from spanhouse_alerting.templates import TemplateError, expand_rule_template
 
 logger = logging.getLogger("spanhouse.alerts")

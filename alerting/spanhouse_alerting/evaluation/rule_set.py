@@ -9,11 +9,11 @@ import xxhash
 from spanhouse_query.interface.promql import BadExpression, parse, selectors_in
 from spanhouse_query.interface.series import Selector
 
-from spanhouse_alerting.alert import BUILTIN, Alert, Labels, fingerprint
 from spanhouse_alerting.evaluation.expression import Expression
 from spanhouse_alerting.evaluation.promql import describe_error
 from spanhouse_alerting.evaluation.read import Read
 from spanhouse_alerting.files.rule_file import Rule, RuleGroup
+from spanhouse_alerting.records.alert import BUILTIN, Alert, Labels, fingerprint
 
 ALERTS = "ALERTS"
 DEFAULT_LIMIT = 10_000

@@ -10,13 +10,13 @@ from spanhouse_query.interface.metric_sources import AGENT_JOB
 from spanhouse_query.interface.services import Ownership, read_recent_ownership
 from spanhouse_query.interface.tenant_data import TenantQueries
 
-from spanhouse_alerting.alert import BUILTIN, Alert, Labels
-from spanhouse_alerting.announcement import Announcement
 from spanhouse_alerting.evaluation.alert_tracker import AlertTracker
 from spanhouse_alerting.evaluation.options import EvaluationOptions
 from spanhouse_alerting.evaluation.promql import QUERY_ERRORS, describe_error
 from spanhouse_alerting.evaluation.rule_set import RuleSet
-from spanhouse_alerting.state import TenantState
+from spanhouse_alerting.records.alert import BUILTIN, Alert, Labels
+from spanhouse_alerting.records.announcement import Announcement
+from spanhouse_alerting.records.state import TenantState
 
 logger = logging.getLogger("spanhouse.alerts")
 

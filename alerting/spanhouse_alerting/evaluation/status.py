@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from typing import ClassVar, Literal
 
 from spanhouse_alerting.files.rule_file import RuleGroup
-from spanhouse_alerting.record import Record
+from spanhouse_alerting.records.record import Record
 
 type Health = Literal["ok", "no data", "error"]
 

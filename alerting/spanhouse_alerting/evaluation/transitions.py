@@ -2,8 +2,8 @@
 
 from dataclasses import replace
 
-from spanhouse_alerting.alert import Alert, Resolution
 from spanhouse_alerting.files.rule_file import Rule
+from spanhouse_alerting.records.alert import Alert, Resolution
 
 FLAPPING_EPISODES = 4
 FLAPPING_WINDOW = 3_600_000

@@ -10,9 +10,9 @@ from spanhouse_query.interface.series import METRIC_NAME, Matrix
 from spanhouse_query.interface.tenant_data import InexactCalls, TenantQueries
 from spanhouse_runtime.units import MILLISECOND_NS, SECOND_MS, humanize_duration
 
-from spanhouse_alerting.alert import Alert, Labels, fingerprint
 from spanhouse_alerting.evaluation.read import Read
 from spanhouse_alerting.evaluation.rule_set import PreparedRule
+from spanhouse_alerting.records.alert import Alert, Labels, fingerprint
 
 
 @dataclass(slots=True)

@@ -9,8 +9,8 @@ from spanhouse_query.interface.promql import format_number
 from spanhouse_runtime.config_file import Duration, Problem, Section, format_duration_ms, reject
 from spanhouse_runtime.units import DAY_MS, MINUTE_MS
 
-from spanhouse_alerting.alert import Severity
 from spanhouse_alerting.files.rule_file import RuleGroup, check_expression
+from spanhouse_alerting.records.alert import Severity
 
 _OPERATORS = {">": "above", ">=": "at least", "<": "below", "<=": "at most"}
 _UNITS = {"latency": "s", "error_rate": "ratio", "errors": "/s", "requests": "/s"}

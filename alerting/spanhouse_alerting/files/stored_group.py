@@ -6,7 +6,7 @@ from typing import ClassVar
 
 from spanhouse_alerting.files.rule_file import RuleGroup
 from spanhouse_alerting.files.simple_rule import SimpleRule
-from spanhouse_alerting.record import NamedRecord
+from spanhouse_alerting.records.record import NamedRecord
 
 SOURCE = "api"
 """The first part of the keys of these groups, where other groups have the path of their file."""

@@ -7,11 +7,11 @@ from spanhouse_query.interface.endpoints import Answer, Parameters, conflict
 from spanhouse_query.interface.tenant_data import RequestContext
 from spanhouse_runtime.units import DAY_MS
 
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.evaluation.accepted_level import AcceptedLevel
 from spanhouse_alerting.http_api.acknowledgements import find_active_alert
 from spanhouse_alerting.http_api.editing import edits_configuration
 from spanhouse_alerting.http_api.incidents import find_open_incident
+from spanhouse_alerting.records.alert import Alert
 from spanhouse_alerting.rules.levels import find_level
 from spanhouse_alerting.service import Alerting
 

@@ -5,10 +5,10 @@ from spanhouse_query.interface.endpoints import Instant, Parameters, conflict, n
 from spanhouse_query.interface.tenant_data import RequestContext
 from spanhouse_runtime.units import MILLISECOND_NS
 
-from spanhouse_alerting.acknowledgement import Acknowledgement
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.http_api.answers import AcknowledgementAnswer
 from spanhouse_alerting.http_api.incidents import find_open_incident
+from spanhouse_alerting.records.acknowledgement import Acknowledgement
+from spanhouse_alerting.records.alert import Alert
 from spanhouse_alerting.service import Alerting
 from spanhouse_alerting.standby.shared_changes import next_version
 

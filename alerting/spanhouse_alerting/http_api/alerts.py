@@ -10,14 +10,14 @@ from spanhouse_query.interface.endpoints import Instant, Limit, list_meta
 from spanhouse_query.interface.tenant_data import RequestContext
 from spanhouse_runtime.units import MILLISECOND_NS
 
-from spanhouse_alerting.acknowledgement import Acknowledgement, find_acknowledgement
-from spanhouse_alerting.alert import SEVERITIES, Alert
 from spanhouse_alerting.evaluation.accepted_level import reports_silence
 from spanhouse_alerting.http_api.answers import AcknowledgementAnswer, AlertAnswer, AlertsAnswer, LifeCycleState
 from spanhouse_alerting.http_api.listing import MAX_VERSIONS, EnvironmentListParameters, list_records
 from spanhouse_alerting.incidents.grouping import environments_of
 from spanhouse_alerting.incidents.incident import nodes_of
-from spanhouse_alerting.matchers import matches, parse_matchers
+from spanhouse_alerting.records.acknowledgement import Acknowledgement, find_acknowledgement
+from spanhouse_alerting.records.alert import SEVERITIES, Alert
+from spanhouse_alerting.records.matchers import matches, parse_matchers
 from spanhouse_alerting.rules.levels import find_level
 from spanhouse_alerting.service import Alerting
 from spanhouse_alerting.snapshots import Snapshot

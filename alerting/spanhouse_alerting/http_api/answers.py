@@ -6,9 +6,9 @@ from pydantic import Field
 from spanhouse_query.interface.endpoints import Answer, ListMeta, Time
 from spanhouse_query.interface.explanations import AttributeDifference, Evidence, SummaryLine
 
-from spanhouse_alerting.alert import Resolution, Severity
 from spanhouse_alerting.incidents.incident import Basis, FailureType, NoteType, Verdict
-from spanhouse_alerting.notification import Outcome, Reason
+from spanhouse_alerting.records.alert import Resolution, Severity
+from spanhouse_alerting.records.notification import Outcome, Reason
 
 type LifeCycleState = Literal["pending", "firing", "acknowledged", "resolved"]
 type Health = Literal["ok", "no data", "error", "unknown"]

@@ -11,12 +11,12 @@ from spanhouse_query.interface.series import METRIC_NAME, Matcher, Steps, collec
 from spanhouse_query.interface.tenant_data import RequestContext, TenantQueries
 from spanhouse_runtime.units import MILLISECOND_NS
 
-from spanhouse_alerting.alert import fingerprint
 from spanhouse_alerting.analysis.base import STEP, parse_expression
 from spanhouse_alerting.analysis.baseline import Baseline
 from spanhouse_alerting.analysis.series_analysis import split_series
 from spanhouse_alerting.evaluation.promql import QUERY_ERRORS, describe_error, evaluate_expression
 from spanhouse_alerting.http_api.answers import BaselineAnswer, BaselinesAnswer, BaselineSeries
+from spanhouse_alerting.records.alert import fingerprint
 from spanhouse_alerting.service import Alerting
 
 _MAX_STEPS = 300

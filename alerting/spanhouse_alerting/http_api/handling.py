@@ -1,11 +1,11 @@
 """Whether users have acknowledged or silenced incidents."""
 
-from spanhouse_alerting.acknowledgement import Acknowledgement
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.http_api.answers import AcknowledgementAnswer, SilencedAnswer
 from spanhouse_alerting.incidents.incident import Incident
+from spanhouse_alerting.records.acknowledgement import Acknowledgement
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.silence import Silence
 from spanhouse_alerting.routing.silence_index import SilenceIndex
-from spanhouse_alerting.silence import Silence
 from spanhouse_alerting.snapshots import Snapshot
 
 

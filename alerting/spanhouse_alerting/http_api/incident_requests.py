@@ -7,9 +7,9 @@ from pydantic import Field
 from spanhouse_query.interface.endpoints import Answer, Parameters, Time, conflict, invalid_body
 from spanhouse_query.interface.tenant_data import RequestContext
 
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.http_api.incidents import IncidentParameters, find_open_incident
 from spanhouse_alerting.incidents.request import IncidentRequest
+from spanhouse_alerting.records.alert import Alert
 from spanhouse_alerting.service import Alerting
 
 

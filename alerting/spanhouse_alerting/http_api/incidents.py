@@ -16,8 +16,6 @@ from spanhouse_query.interface.endpoints import Parameters, conflict, not_found
 from spanhouse_query.interface.tenant_data import RequestContext
 from spanhouse_runtime.units import DAY_MS
 
-from spanhouse_alerting.acknowledgement import Acknowledgement
-from spanhouse_alerting.alert import ENDINGS, RESOLVED_RETENTION, SEVERITIES, Alert, last_resolution
 from spanhouse_alerting.http_api.alerts import alert_order, current_alert_answer
 from spanhouse_alerting.http_api.answers import (
     AnalysisAnswer,
@@ -33,7 +31,9 @@ from spanhouse_alerting.http_api.notifications import notification_answer
 from spanhouse_alerting.incidents.description import name_alert, one_line
 from spanhouse_alerting.incidents.examination import next_examination
 from spanhouse_alerting.incidents.incident import Incident, find_unlisted, nodes_of
-from spanhouse_alerting.notification import Notification
+from spanhouse_alerting.records.acknowledgement import Acknowledgement
+from spanhouse_alerting.records.alert import ENDINGS, RESOLVED_RETENTION, SEVERITIES, Alert, last_resolution
+from spanhouse_alerting.records.notification import Notification
 from spanhouse_alerting.service import Alerting
 from spanhouse_alerting.snapshots import Snapshot
 

@@ -10,7 +10,7 @@ from pydantic_core import PydanticCustomError
 from spanhouse_query.interface.endpoints import Instant, Limit, ListMeta, Parameters, list_meta
 from spanhouse_runtime.units import MILLISECOND_NS
 
-from spanhouse_alerting.record import Record
+from spanhouse_alerting.records.record import Record
 from spanhouse_alerting.service import Alerting
 
 MAX_VERSIONS = 20_000

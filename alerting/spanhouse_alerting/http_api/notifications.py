@@ -7,7 +7,7 @@ from spanhouse_query.interface.tenant_data import RequestContext
 
 from spanhouse_alerting.http_api.answers import AttemptAnswer, NotificationAnswer, NotificationsAnswer
 from spanhouse_alerting.http_api.listing import ListParameters, list_records
-from spanhouse_alerting.notification import Attempt, Notification, Outcome
+from spanhouse_alerting.records.notification import Attempt, Notification, Outcome
 from spanhouse_alerting.service import Alerting
 
 

@@ -11,9 +11,9 @@ from spanhouse_query.interface.promql import format_number
 from spanhouse_query.interface.tenant_data import RequestContext
 from starlette.responses import Response
 
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.delivery.message import format_time
 from spanhouse_alerting.http_api.rules import GroupState, RuleState, group_states
+from spanhouse_alerting.records.alert import Alert
 from spanhouse_alerting.service import Alerting
 
 _HEALTH = {"ok": "ok", "no data": "ok", "error": "err"}

@@ -16,8 +16,8 @@ from spanhouse_query.interface.endpoints import (
 )
 from spanhouse_query.interface.tenant_data import RequestContext
 
-from spanhouse_alerting.alert import Severity
-from spanhouse_alerting.configuration import TenantConfig
+from spanhouse_alerting.configuration.stored_receivers import find_problem
+from spanhouse_alerting.configuration.tenants import TenantConfig
 from spanhouse_alerting.delivery.targets import ForbiddenTarget
 from spanhouse_alerting.http_api.editing import edits_configuration
 from spanhouse_alerting.http_api.text_limits import MAX_RECEIVERS
@@ -30,9 +30,9 @@ from spanhouse_alerting.receivers.stored_receiver import (
     is_secret,
     keep_secrets,
 )
+from spanhouse_alerting.records.alert import Severity
 from spanhouse_alerting.routing.router import named_receivers
 from spanhouse_alerting.service import Alerting
-from spanhouse_alerting.stored_receivers import find_problem
 
 _MAX_NAME_LENGTH = 100
 

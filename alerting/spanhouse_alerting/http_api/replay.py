@@ -11,18 +11,18 @@ from spanhouse_query.interface.promql import BadExpression
 from spanhouse_query.interface.tenant_data import RequestContext, check_deadline
 from spanhouse_runtime.units import MILLISECOND_NS
 
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.evaluation.replay import replay
 from spanhouse_alerting.evaluation.transitions import QUIET_PERIOD, begin, calm_down, fire, resolve
 from spanhouse_alerting.files.rule_file import RuleGroup
 from spanhouse_alerting.http_api.alerts import alert_answer
 from spanhouse_alerting.http_api.answers import ReplayAnswer
 from spanhouse_alerting.http_api.notifications import notification_answer
-from spanhouse_alerting.notification import Notification
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.notification import Notification
+from spanhouse_alerting.records.state import TenantState
 from spanhouse_alerting.routing.dispatch import dispatch, next_dispatch
 from spanhouse_alerting.routing.router import Router
 from spanhouse_alerting.service import Alerting
-from spanhouse_alerting.state import TenantState
 
 type _Transition = tuple[int, str, Callable[[Alert], Alert]]
 """An instant, the fingerprint of an alert, and how the alert changes."""

@@ -9,7 +9,6 @@ from spanhouse_query.interface.endpoints import Answer, Parameters, conflict, in
 from spanhouse_query.interface.tenant_data import RequestContext
 from spanhouse_runtime.config_file import suggest
 
-from spanhouse_alerting.alert import BUILTIN
 from spanhouse_alerting.evaluation.language import find_language
 from spanhouse_alerting.evaluation.rule_set import identify_rule
 from spanhouse_alerting.files.rule_file import Rule, RuleGroup
@@ -26,6 +25,7 @@ from spanhouse_alerting.http_api.rules import (
     stored_groups,
 )
 from spanhouse_alerting.http_api.text_limits import MAX_RECEIVERS, LongText, ShortText
+from spanhouse_alerting.records.alert import BUILTIN
 from spanhouse_alerting.routing.router import named_receivers
 from spanhouse_alerting.rules import builtin_groups
 from spanhouse_alerting.rules.descriptions import DESCRIPTIONS

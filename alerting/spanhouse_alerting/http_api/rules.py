@@ -11,7 +11,6 @@ from spanhouse_query.interface.endpoints import Limit, ListMeta, Parameters, con
 from spanhouse_query.interface.tenant_data import RequestContext
 from spanhouse_runtime.units import MILLISECOND_NS
 
-from spanhouse_alerting.alert import BUILTIN, Alert, severity_of
 from spanhouse_alerting.analysis.slo import BURN_CONDITIONS
 from spanhouse_alerting.evaluation.rule_set import identify_rule
 from spanhouse_alerting.evaluation.status import GroupStatus, RuleStatus
@@ -22,6 +21,7 @@ from spanhouse_alerting.http_api.answers import ConfiguredGroupAnswer, RuleAnswe
 from spanhouse_alerting.http_api.editing import edits_configuration
 from spanhouse_alerting.http_api.rule_warnings import find_rule_warnings
 from spanhouse_alerting.http_api.text_limits import Annotations, Labels, LongText, ShortText
+from spanhouse_alerting.records.alert import BUILTIN, Alert, severity_of
 from spanhouse_alerting.routing.router import named_receivers
 from spanhouse_alerting.rules import builtin_groups
 from spanhouse_alerting.rules.descriptions import DESCRIPTIONS

@@ -11,21 +11,21 @@ from spanhouse_access.roles import Action
 from spanhouse_query.interface.endpoints import NoParameters
 from spanhouse_query.interface.tenant_data import RequestContext
 
-from spanhouse_alerting.acknowledgement import Acknowledgement
-from spanhouse_alerting.alert import SEVERITIES, Alert, Severity
 from spanhouse_alerting.http_api.answers import FailingReceiver, HealthAnswer, SummaryAnswer
 from spanhouse_alerting.http_api.handling import find_acknowledged, find_silenced
 from spanhouse_alerting.http_api.notifications import failed_attempts
 from spanhouse_alerting.incidents.grouping import environments_of
 from spanhouse_alerting.incidents.incident import Incident, find_unlisted, nodes_of
 from spanhouse_alerting.incidents.request import IncidentRequest
-from spanhouse_alerting.notification import Attempt, Notification
 from spanhouse_alerting.receivers.stored_receiver import StoredReceiver
+from spanhouse_alerting.records.acknowledgement import Acknowledgement
+from spanhouse_alerting.records.alert import SEVERITIES, Alert, Severity
+from spanhouse_alerting.records.notification import Attempt, Notification
+from spanhouse_alerting.records.silence import Silence
+from spanhouse_alerting.records.state import TenantState
 from spanhouse_alerting.routing.silence_index import SilenceIndex
 from spanhouse_alerting.service import Alerting
-from spanhouse_alerting.silence import Silence
 from spanhouse_alerting.snapshots import Snapshot
-from spanhouse_alerting.state import TenantState
 
 
 @dataclass(frozen=True, slots=True)

@@ -18,11 +18,11 @@ from dataclasses import replace
 
 from spanhouse_runtime.units import MINUTE_MS
 
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.incidents.call_graph import CallGraph, symptom_of
 from spanhouse_alerting.incidents.case import Case, fired_at
 from spanhouse_alerting.incidents.grouping import are_apart, environments_of, nodes_of_alerts
 from spanhouse_alerting.incidents.origins import Origin, Origins
+from spanhouse_alerting.records.alert import Alert
 
 _CORRECTION_TIME = 4 * MINUTE_MS
 """The harm of an origin stays in the graph for five minutes. If it vanishes sooner, it had begun elsewhere."""

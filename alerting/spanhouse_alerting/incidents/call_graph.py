@@ -6,9 +6,9 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Literal
 
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.incidents.call_errors import Obstacle
 from spanhouse_alerting.incidents.incident import nodes_of
+from spanhouse_alerting.records.alert import Alert
 
 type Call = tuple[str, str]
 """The names of a client and a server."""

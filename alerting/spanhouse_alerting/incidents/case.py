@@ -3,12 +3,12 @@
 from collections.abc import Container, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 
-from spanhouse_alerting.acknowledgement import Acknowledgement
-from spanhouse_alerting.alert import INCIDENT_LABEL, Alert, fingerprint
 from spanhouse_alerting.incidents.grouping import environments_of, nodes_of_alerts
 from spanhouse_alerting.incidents.incident import Incident, Note, NoteType
-from spanhouse_alerting.silence import Silence
-from spanhouse_alerting.state import TenantState
+from spanhouse_alerting.records.acknowledgement import Acknowledgement
+from spanhouse_alerting.records.alert import INCIDENT_LABEL, Alert, fingerprint
+from spanhouse_alerting.records.silence import Silence
+from spanhouse_alerting.records.state import TenantState
 
 _MAX_NOTES = 10
 

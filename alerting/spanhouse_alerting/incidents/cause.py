@@ -22,7 +22,6 @@ from spanhouse_query.interface.services import read_recent_ownership, read_relea
 from spanhouse_query.interface.tenant_data import RequestContext, TimeRange
 from spanhouse_runtime.units import HOUR_NS, MILLISECOND_NS, MINUTE_MS, MINUTE_NS
 
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.incidents.call_graph import CallGraph, Reachability, call_of
 from spanhouse_alerting.incidents.case import Case
 from spanhouse_alerting.incidents.evidence import MAX_ITEMS, summarize
@@ -30,6 +29,7 @@ from spanhouse_alerting.incidents.first_cause import estimate_cause, rank_nodes
 from spanhouse_alerting.incidents.graph_reading import Period
 from spanhouse_alerting.incidents.grouping import environments_of, nodes_of_alerts
 from spanhouse_alerting.incidents.incident import Candidate, Cause, NewEdge, NewVersion
+from spanhouse_alerting.records.alert import Alert
 
 _MAX_SERVICES = 20
 _MAX_WINDOW = 15 * MINUTE_NS

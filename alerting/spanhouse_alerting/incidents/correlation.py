@@ -22,7 +22,6 @@ from functools import partial
 
 from spanhouse_runtime.units import MINUTE_MS
 
-from spanhouse_alerting.alert import Alert, fingerprint
 from spanhouse_alerting.incidents.attachment import Attachment
 from spanhouse_alerting.incidents.call_graph import CallGraph, Harm, Reason, symptom_of
 from spanhouse_alerting.incidents.case import Case, choose_id, collect_cases, is_handled
@@ -33,8 +32,9 @@ from spanhouse_alerting.incidents.incident import CAUSE_WAIT, Incident, nodes_of
 from spanhouse_alerting.incidents.request import IncidentRequest
 from spanhouse_alerting.incidents.revision import describe_case
 from spanhouse_alerting.incidents.user_changes import apply_request
-from spanhouse_alerting.record import Record
-from spanhouse_alerting.state import TenantState
+from spanhouse_alerting.records.alert import Alert, fingerprint
+from spanhouse_alerting.records.record import Record
+from spanhouse_alerting.records.state import TenantState
 
 END_DELAY = 5 * MINUTE_MS
 _FINAL_RESOLUTIONS = ("accepted", "retired", "host removed")

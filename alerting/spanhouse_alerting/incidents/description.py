@@ -17,11 +17,11 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from spanhouse_alerting.alert import SEVERITIES, Alert, Severity, fingerprint
 from spanhouse_alerting.incidents.call_errors import find_obstacle
 from spanhouse_alerting.incidents.call_graph import symptom_of
 from spanhouse_alerting.incidents.grouping import nodes_of_alerts
 from spanhouse_alerting.incidents.incident import Cause, nodes_of
+from spanhouse_alerting.records.alert import SEVERITIES, Alert, Severity, fingerprint
 
 _MANY_ALERTS = 3
 _MAX_TITLE_LENGTH = 200

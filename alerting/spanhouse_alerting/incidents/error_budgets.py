@@ -4,10 +4,10 @@ from collections.abc import Iterable
 
 from spanhouse_runtime.units import MINUTE_MS
 
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.incidents.call_graph import CallGraph, Reachability
 from spanhouse_alerting.incidents.case import Case
 from spanhouse_alerting.incidents.grouping import are_apart, environments_of
+from spanhouse_alerting.records.alert import Alert
 
 _REOPEN_WINDOW = 15 * MINUTE_MS
 # Alerts of other types, such as one about a certificate, say nothing about requests.

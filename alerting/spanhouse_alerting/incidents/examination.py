@@ -10,14 +10,14 @@ from spanhouse_query.interface.tenant_data import RequestContext, TenantQueries
 from spanhouse_runtime.units import MINUTE_MS
 from spanhouse_storage import QueryTimeout
 
-from spanhouse_alerting.alert import SEVERITIES
 from spanhouse_alerting.incidents.call_graph import CallGraph
 from spanhouse_alerting.incidents.case import Case, collect_cases
 from spanhouse_alerting.incidents.cause import find_cause
 from spanhouse_alerting.incidents.graph_reading import Period
 from spanhouse_alerting.incidents.grouping import are_apart, environments_of, has_calls
 from spanhouse_alerting.incidents.incident import Cause, FailureType, Incident
-from spanhouse_alerting.state import TenantState
+from spanhouse_alerting.records.alert import SEVERITIES
+from spanhouse_alerting.records.state import TenantState
 
 logger = logging.getLogger(__name__)
 

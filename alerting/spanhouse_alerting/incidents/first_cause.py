@@ -6,12 +6,12 @@ from dataclasses import replace
 
 from spanhouse_runtime.units import MILLISECOND_NS
 
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.incidents.call_graph import CallGraph, Harm, Reason, Symptom, symptom_of
 from spanhouse_alerting.incidents.description import enumerate_names
 from spanhouse_alerting.incidents.evidence import MAX_ITEMS
 from spanhouse_alerting.incidents.harm_paths import HarmPaths
 from spanhouse_alerting.incidents.incident import Candidate, Cause, nodes_of
+from spanhouse_alerting.records.alert import Alert
 
 # A cause is likely if it has this share of the scores, and so many times as much as the next best.
 _LIKELY_SHARE = 0.6

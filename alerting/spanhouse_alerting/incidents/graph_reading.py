@@ -20,10 +20,10 @@ from spanhouse_query.interface.services import (
 from spanhouse_query.interface.tenant_data import RequestContext, TimeRange
 from spanhouse_runtime.units import DAY_MS, HOUR_MS, HOUR_NS, MILLISECOND_NS, MINUTE_MS, MINUTE_NS, MINUTE_S, SECOND_MS
 
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.incidents.call_graph import Call, CallGraph, Harm, Symptom, symptom_of
 from spanhouse_alerting.incidents.loads import Load, Loads, Subject, read_calls, read_failing_routes, read_loads
 from spanhouse_alerting.incidents.reasons import add_reasons
+from spanhouse_alerting.records.alert import Alert
 
 _MIN_CALLS = 20
 _MEAN_FACTOR = 1.1

@@ -6,9 +6,9 @@ from functools import cache
 from itertools import chain
 from typing import NamedTuple
 
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.incidents.call_graph import Call, CallGraph, Reachability, Symptom, symptom_of
 from spanhouse_alerting.incidents.incident import nodes_of
+from spanhouse_alerting.records.alert import Alert
 
 _PATTERN_NODES = 5
 _SERVICE_LABELS = ("service", "service_name", "spanhouse_service", "server")

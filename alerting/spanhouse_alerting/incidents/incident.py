@@ -8,9 +8,9 @@ from typing import ClassVar, Literal
 from spanhouse_query.interface.explanations import AttributeDifference, Evidence, SummaryLine, select_reasons
 from spanhouse_query.interface.metric_sources import AGENT_JOB
 
-from spanhouse_alerting.alert import RESOLVED_RETENTION, SEVERITIES, Labels, Severity
 from spanhouse_alerting.host_metrics import HOST_ALERTS, name_host
-from spanhouse_alerting.record import Record
+from spanhouse_alerting.records.alert import RESOLVED_RETENTION, SEVERITIES, Labels, Severity
+from spanhouse_alerting.records.record import Record
 
 type Basis = Literal["failures", "latency", "path", "usage", "alerts"]
 type Verdict = Literal["likely", "unclear"]

@@ -11,11 +11,11 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Set
 from typing import NamedTuple
 
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.incidents.call_graph import CallGraph, call_of, symptom_of
 from spanhouse_alerting.incidents.grouping import environments_of, nodes_of_alerts
 from spanhouse_alerting.incidents.harm_paths import HarmPaths
 from spanhouse_alerting.incidents.incident import nodes_of
+from spanhouse_alerting.records.alert import Alert
 
 # An alert needs more to choose an origin than to stay with it, so that the noise of a minute does not move it.
 _MIN_SHARE, _MIN_SHARE_TO_STAY = 0.25, 0.1

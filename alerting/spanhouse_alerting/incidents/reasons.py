@@ -34,8 +34,8 @@ from spanhouse_query.interface.tenant_data import (
 )
 from spanhouse_runtime.units import SECOND_NS
 from spanhouse_storage import StoreError
-from spanhouse_storage.conventions import HTTP_STATUS, RPC_STATUS
-from spanhouse_storage.span_columns import ENVIRONMENT_SQL, IS_ERROR, first_attribute
+from spanhouse_storage.semantics.conventions import HTTP_STATUS, RPC_STATUS
+from spanhouse_storage.semantics.span_columns import ENVIRONMENT_SQL, IS_ERROR, first_attribute
 
 from spanhouse_alerting.incidents.call_errors import MANY_NODES, find_obstacle, is_caused_by_client
 from spanhouse_alerting.incidents.call_graph import Call, CallGraph, Reason

@@ -3,8 +3,8 @@
 from dataclasses import dataclass
 from typing import ClassVar, Literal
 
-from spanhouse_alerting.alert import RESOLVED_RETENTION
-from spanhouse_alerting.record import Record
+from spanhouse_alerting.records.alert import RESOLVED_RETENTION
+from spanhouse_alerting.records.record import Record
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

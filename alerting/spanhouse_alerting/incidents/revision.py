@@ -3,7 +3,6 @@
 from collections.abc import Collection, Sequence, Set
 from dataclasses import replace
 
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.incidents.call_graph import CallGraph, symptom_of
 from spanhouse_alerting.incidents.case import Case, fired_at
 from spanhouse_alerting.incidents.cause import find_first_cause
@@ -11,6 +10,7 @@ from spanhouse_alerting.incidents.description import rate_severity, write_title
 from spanhouse_alerting.incidents.examination import other_nodes, replaces
 from spanhouse_alerting.incidents.grouping import environments_of, nodes_of_alerts
 from spanhouse_alerting.incidents.incident import Cause, Incident, nodes_of
+from spanhouse_alerting.records.alert import Alert
 
 _MAX_PAST_ALERTS = 1000
 _MAX_CALLERS_WITHOUT_ALERTS = 200

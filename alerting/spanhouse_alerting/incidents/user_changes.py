@@ -2,13 +2,13 @@
 
 from dataclasses import replace
 
-from spanhouse_alerting.acknowledgement import Acknowledgement, find_acknowledgement
 from spanhouse_alerting.incidents.case import Case, is_handled
 from spanhouse_alerting.incidents.description import enumerate_names, name_alert
 from spanhouse_alerting.incidents.incident import Incident
 from spanhouse_alerting.incidents.request import IncidentRequest
-from spanhouse_alerting.record import Record
-from spanhouse_alerting.state import TenantState
+from spanhouse_alerting.records.acknowledgement import Acknowledgement, find_acknowledgement
+from spanhouse_alerting.records.record import Record
+from spanhouse_alerting.records.state import TenantState
 
 
 def apply_request(request: IncidentRequest, cases: dict[str, Case], state: TenantState, now: int) -> list[Record]:

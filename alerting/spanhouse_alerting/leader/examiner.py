@@ -9,8 +9,8 @@ from spanhouse_runtime.units import SECOND_MS
 from spanhouse_alerting.incidents.examination import Agenda, Examination, examine, next_examination, plan_examination
 from spanhouse_alerting.incidents.incident import Incident
 from spanhouse_alerting.leader.graph_cache import GraphCache
+from spanhouse_alerting.records.state import TenantState
 from spanhouse_alerting.runtime import Runtime
-from spanhouse_alerting.state import TenantState
 
 
 class Examiner:

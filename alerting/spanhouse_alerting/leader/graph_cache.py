@@ -7,15 +7,15 @@ from collections.abc import Callable, Sequence
 from spanhouse_runtime.units import MINUTE_MS, SECOND_MS
 from spanhouse_storage.table_watch import TableWatch
 
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.incidents.call_graph import CallGraph
 from spanhouse_alerting.incidents.correlation import GraphUpdate
 from spanhouse_alerting.incidents.examination import limited_queries, pause_after
 from spanhouse_alerting.incidents.graph_reading import GraphReader, Period, read_plain_graph
 from spanhouse_alerting.incidents.grouping import environments_of, has_calls
 from spanhouse_alerting.incidents.incident import Incident
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.state import TenantState
 from spanhouse_alerting.runtime import Runtime
-from spanhouse_alerting.state import TenantState
 
 logger = logging.getLogger(__name__)
 

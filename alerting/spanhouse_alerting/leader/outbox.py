@@ -11,10 +11,10 @@ from spanhouse_runtime.background import start_task
 from spanhouse_storage import StoreError
 
 from spanhouse_alerting.commits.journal import LeaseLost
-from spanhouse_alerting.notification import Attempt, Notification
 from spanhouse_alerting.notifier.destinations import Destinations
 from spanhouse_alerting.notifier.schedule import Delivery, Schedule
 from spanhouse_alerting.notifier.sending import find_thread, make_attempt, record_attempts
+from spanhouse_alerting.records.notification import Attempt, Notification
 from spanhouse_alerting.runtime import Runtime
 from spanhouse_alerting.standby.deliveries import Deliveries
 

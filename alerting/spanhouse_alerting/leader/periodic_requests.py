@@ -4,14 +4,14 @@ import asyncio
 import logging
 from dataclasses import dataclass, field
 
-from spanhouse_alerting.alert import Alert
-from spanhouse_alerting.configuration import TenantConfig
+from spanhouse_alerting.configuration.tenants import TenantConfig
 from spanhouse_alerting.delivery.http import request_url
 from spanhouse_alerting.incidents.incident import CAUSE_WAIT, Incident
 from spanhouse_alerting.metrics import AlertingMetrics
-from spanhouse_alerting.notification import Attempt
 from spanhouse_alerting.receivers.alertmanager import post_alerts
-from spanhouse_alerting.state import TenantState
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.notification import Attempt
+from spanhouse_alerting.records.state import TenantState
 from spanhouse_alerting.tenant_scope import alerts_page_url
 
 logger = logging.getLogger("spanhouse")

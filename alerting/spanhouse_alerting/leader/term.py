@@ -7,14 +7,14 @@ from spanhouse_runtime.clock_steps import ClockWatch
 from spanhouse_runtime.periodic import Job
 from spanhouse_storage.table_watch import TableWatch
 
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.analysis.stored_slo import StoredSlo
-from spanhouse_alerting.announcement import Announcement
 from spanhouse_alerting.external_alerts import ExternalAlert
 from spanhouse_alerting.files.stored_group import StoredGroup
 from spanhouse_alerting.incidents.incident import Incident
 from spanhouse_alerting.leader.worker import TenantWorker
-from spanhouse_alerting.notification import Notification
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.announcement import Announcement
+from spanhouse_alerting.records.notification import Notification
 from spanhouse_alerting.runtime import Runtime
 
 _DISCOVERY_SECONDS = 15.0

@@ -12,10 +12,9 @@ from spanhouse_runtime.periodic import Job
 from spanhouse_storage import ShardUnavailable
 from spanhouse_storage.tenant import OWN_TENANT
 
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.analysis.runner import run_analyses
 from spanhouse_alerting.commits.journal import LeaseLost
-from spanhouse_alerting.configuration import TenantConfig
+from spanhouse_alerting.configuration.tenants import TenantConfig
 from spanhouse_alerting.evaluation.evaluator import RuleEvaluator
 from spanhouse_alerting.external_alerts import merge_external_alerts
 from spanhouse_alerting.future_times import FutureTimes
@@ -25,14 +24,15 @@ from spanhouse_alerting.incidents.request import IncidentRequest
 from spanhouse_alerting.leader.examiner import Examiner
 from spanhouse_alerting.leader.outbox import Outbox
 from spanhouse_alerting.leader.periodic_requests import PeriodicRequests
-from spanhouse_alerting.notification import Notification
-from spanhouse_alerting.record import Record
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.notification import Notification
+from spanhouse_alerting.records.record import Record
+from spanhouse_alerting.records.state import TenantState
 from spanhouse_alerting.routing.dispatch import dispatch, next_dispatch
 from spanhouse_alerting.rules.floods import FloodCounter
 from spanhouse_alerting.rules.new_exceptions import NewExceptionCounter
 from spanhouse_alerting.rules.request_metrics import RequestMetricsJudge
 from spanhouse_alerting.runtime import Runtime
-from spanhouse_alerting.state import TenantState
 
 logger = logging.getLogger("spanhouse.alerts")
 

@@ -7,8 +7,8 @@ from spanhouse_storage.tenant import DEFAULT_TENANT
 
 from spanhouse_alerting.delivery.targets import Targets
 from spanhouse_alerting.files.integrations import Integration
-from spanhouse_alerting.notification import Attempt, Notification
 from spanhouse_alerting.receivers.receiver import Receiver
+from spanhouse_alerting.records.notification import Attempt, Notification
 from spanhouse_alerting.templates import NotificationTemplates, TemplateError
 
 _WHOLE_RECEIVER = "receiver"

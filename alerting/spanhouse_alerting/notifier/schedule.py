@@ -9,8 +9,8 @@ from collections import defaultdict
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 
-from spanhouse_alerting.notification import Notification
 from spanhouse_alerting.notifier.destinations import Destinations, attempts_of
+from spanhouse_alerting.records.notification import Notification
 
 RETRY_DELAYS = (1000, 5000, 25_000)
 MAX_PARALLEL = 32

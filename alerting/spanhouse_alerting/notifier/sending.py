@@ -9,17 +9,17 @@ from dataclasses import replace
 import anyio
 import xxhash
 
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.delivery import exchange as exchanges
 from spanhouse_alerting.delivery.exchange import NO_RESPONSE, DeliveryError, Exchange, run_exchange
 from spanhouse_alerting.delivery.message import Message, subject_of
 from spanhouse_alerting.delivery.smtp import SESSION_SECONDS
 from spanhouse_alerting.files.integrations import TimedIntegration
-from spanhouse_alerting.notification import FIRST_NOTIFICATION, Attempt, Notification, Thread
 from spanhouse_alerting.notifier.destinations import Destinations, Restriction, attempts_of, last_attempts
 from spanhouse_alerting.notifier.schedule import RETRY_DELAYS
 from spanhouse_alerting.receivers.email import EmailConfig
 from spanhouse_alerting.receivers.report_text import ReportText
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.notification import FIRST_NOTIFICATION, Attempt, Notification, Thread
 
 _log = logging.getLogger("spanhouse")
 

@@ -9,7 +9,6 @@ from urllib.parse import urlsplit
 from pydantic import SecretStr
 from spanhouse_runtime.config_file import Duration
 
-from spanhouse_alerting.alert import Alert, Labels
 from spanhouse_alerting.delivery.exchange import Exchange, run_exchange
 from spanhouse_alerting.delivery.http import request
 from spanhouse_alerting.delivery.message import Message, format_time
@@ -17,8 +16,9 @@ from spanhouse_alerting.files.connections import File, HttpConfig, SecretUrl
 from spanhouse_alerting.files.integrations import (
     HttpIntegration,
 )
-from spanhouse_alerting.notification import Attempt
 from spanhouse_alerting.receivers.report_text import ReportText
+from spanhouse_alerting.records.alert import Alert, Labels
+from spanhouse_alerting.records.notification import Attempt
 from spanhouse_alerting.tenant_scope import alerts_page_url
 
 MAX_HOPS = 10

@@ -7,7 +7,6 @@ from typing import Any, Self
 from pydantic import Field, SecretStr, model_validator
 from spanhouse_runtime.config_file import Problem, Section
 
-from spanhouse_alerting.alert import SEVERITY_ALIASES
 from spanhouse_alerting.delivery.exchange import truncate
 from spanhouse_alerting.delivery.http import HttpError, request
 from spanhouse_alerting.delivery.message import Message, without_empty
@@ -19,6 +18,7 @@ from spanhouse_alerting.files.integrations import (
 )
 from spanhouse_alerting.receivers.json_templates import render_json
 from spanhouse_alerting.receivers.report_text import ReportText
+from spanhouse_alerting.records.alert import SEVERITY_ALIASES
 
 _VERSION_1_URL = "https://events.pagerduty.com/generic/2010-04-15/create_event.json"
 _EVENTS_PATH = re.compile(r"(/v2/enqueue|/generic/[^?]*)?/?(?=\?|$)")

@@ -7,10 +7,10 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from urllib.parse import parse_qsl
 
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.delivery.exchange import single_line, truncate
 from spanhouse_alerting.receivers.markup import break_links, escape_markdown, escape_mattermost, escape_slack
-from spanhouse_alerting.report import Report
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.report import Report
 from spanhouse_alerting.tenant_scope import alerts_page_url
 
 _MAX_PART_LENGTH = 400

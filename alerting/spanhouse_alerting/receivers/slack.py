@@ -16,9 +16,9 @@ from spanhouse_alerting.files.integrations import (
     HttpIntegration,
     named_template,
 )
-from spanhouse_alerting.notification import Thread
 from spanhouse_alerting.receivers.markup import escape_slack
 from spanhouse_alerting.receivers.report_text import SLACK, ReportText
+from spanhouse_alerting.records.notification import Thread
 
 # `chat.postMessage` reports errors with the status 200. All others are about the token or the channel.
 _TEMPORARY_ERROR = re.compile("fatal_error|internal_error|rate_?limited|request_timeout|service_unavailable")

@@ -14,9 +14,9 @@ from urllib.parse import unquote, urlsplit
 from pydantic import ValidationError
 from spanhouse_runtime.units import DAY_MS
 
-from spanhouse_alerting.alert import Severity
 from spanhouse_alerting.receivers.receiver import GlobalSettings, Receiver
-from spanhouse_alerting.record import NamedRecord
+from spanhouse_alerting.records.alert import Severity
+from spanhouse_alerting.records.record import NamedRecord
 
 type ReceiverType = Literal[
     "webhook", "slack", "msteamsv2", "discord", "mattermost", "telegram", "email", "pagerduty", "opsgenie"

@@ -8,7 +8,6 @@ from urllib.parse import quote
 
 from pydantic import AfterValidator, Field, SecretStr
 
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.delivery.exchange import DeliveryError
 from spanhouse_alerting.delivery.http import request
 from spanhouse_alerting.delivery.message import Message, common_pairs, format_time
@@ -17,6 +16,7 @@ from spanhouse_alerting.files.integrations import (
     HttpIntegration,
 )
 from spanhouse_alerting.receivers.json_templates import render_json
+from spanhouse_alerting.records.alert import Alert
 from spanhouse_alerting.tenant_scope import tenant_field
 
 _NO_END = "0001-01-01T00:00:00Z"

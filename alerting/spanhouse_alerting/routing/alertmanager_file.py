@@ -11,9 +11,9 @@ from spanhouse_runtime.config_file import Duration, Location, Problem, Section, 
 from spanhouse_runtime.regex import Regex
 
 from spanhouse_alerting.files.connections import HttpConfig, SectionWithSecrets, collect_warnings
-from spanhouse_alerting.matchers import Matcher, Matchers
 from spanhouse_alerting.receivers.log import LogConfig
 from spanhouse_alerting.receivers.receiver import GlobalSettings, Receiver
+from spanhouse_alerting.records.matchers import Matcher, Matchers
 from spanhouse_alerting.routing.time_intervals import TimeInterval
 
 ALL_LABELS = "..."

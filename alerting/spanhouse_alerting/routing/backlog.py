@@ -4,8 +4,8 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
-from spanhouse_alerting.alert import SEVERITIES, Alert, fingerprint
-from spanhouse_alerting.notification import (
+from spanhouse_alerting.records.alert import SEVERITIES, Alert, fingerprint
+from spanhouse_alerting.records.notification import (
     ALL_RESOLVED,
     FIRST_NOTIFICATION,
     NEW_ALERTS,

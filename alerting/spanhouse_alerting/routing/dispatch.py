@@ -29,11 +29,11 @@ from weakref import WeakKeyDictionary
 
 from spanhouse_storage.tenant import DEFAULT_TENANT
 
-from spanhouse_alerting.acknowledgement import Acknowledgement
-from spanhouse_alerting.alert import Alert, fingerprint
-from spanhouse_alerting.announcement import Announcement, phase_of
 from spanhouse_alerting.incidents.incident import Incident
-from spanhouse_alerting.notification import (
+from spanhouse_alerting.records.acknowledgement import Acknowledgement
+from spanhouse_alerting.records.alert import Alert, fingerprint
+from spanhouse_alerting.records.announcement import Announcement, phase_of
+from spanhouse_alerting.records.notification import (
     ALL_RESOLVED,
     FIRST_NOTIFICATION,
     NEW_ALERTS,
@@ -44,7 +44,9 @@ from spanhouse_alerting.notification import (
     NotificationPart,
     Reason,
 )
-from spanhouse_alerting.record import Record
+from spanhouse_alerting.records.record import Record
+from spanhouse_alerting.records.silence import Silence
+from spanhouse_alerting.records.state import TenantState
 from spanhouse_alerting.routing.backlog import Backlog, by_importance
 from spanhouse_alerting.routing.membership import Member, Membership
 from spanhouse_alerting.routing.news import News, find_cause, find_news, forget_severity, remember
@@ -52,8 +54,6 @@ from spanhouse_alerting.routing.records import NotificationGroup
 from spanhouse_alerting.routing.router import Router
 from spanhouse_alerting.routing.silence_index import SilenceIndex
 from spanhouse_alerting.routing.tree import GroupIdentity
-from spanhouse_alerting.silence import Silence
-from spanhouse_alerting.state import TenantState
 from spanhouse_alerting.tenant_scope import tenant_field
 
 RECORD_TYPES: tuple[type[Record], ...] = (Announcement, NotificationGroup, Notification, NotificationPart, Silence)

@@ -18,17 +18,17 @@ from dataclasses import dataclass, replace
 
 from spanhouse_runtime.units import MINUTE_MS
 
-from spanhouse_alerting.acknowledgement import Acknowledgement, find_acknowledgement
-from spanhouse_alerting.alert import RESOLVED_RETENTION, Alert
-from spanhouse_alerting.announcement import Announcement, Hold, Phase, phase_of
 from spanhouse_alerting.incidents.incident import Incident
-from spanhouse_alerting.matchers import matches
+from spanhouse_alerting.records.acknowledgement import Acknowledgement, find_acknowledgement
+from spanhouse_alerting.records.alert import RESOLVED_RETENTION, Alert
+from spanhouse_alerting.records.announcement import Announcement, Hold, Phase, phase_of
+from spanhouse_alerting.records.matchers import matches
+from spanhouse_alerting.records.silence import Silence
+from spanhouse_alerting.records.state import TenantState
 from spanhouse_alerting.routing.records import NotificationGroup
 from spanhouse_alerting.routing.router import Placement, Router, Routing
 from spanhouse_alerting.routing.silence_index import SilenceIndex
 from spanhouse_alerting.routing.tree import GroupIdentity, Node
-from spanhouse_alerting.silence import Silence
-from spanhouse_alerting.state import TenantState
 
 
 @dataclass(slots=True)

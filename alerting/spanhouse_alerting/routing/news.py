@@ -20,11 +20,11 @@ from typing import NamedTuple
 
 from spanhouse_runtime.units import MINUTE_MS
 
-from spanhouse_alerting.alert import BUILTIN, SEVERITIES, Severity
 from spanhouse_alerting.incidents.incident import Cause, Incident
+from spanhouse_alerting.records.alert import BUILTIN, SEVERITIES, Severity
+from spanhouse_alerting.records.state import TenantState
 from spanhouse_alerting.routing.membership import Member
 from spanhouse_alerting.routing.records import NotificationGroup
-from spanhouse_alerting.state import TenantState
 
 _SEVERITY_MEMORY = 15 * MINUTE_MS
 """How long after the end of its alerts a severity is no news. A relapse within this time is the same outage."""

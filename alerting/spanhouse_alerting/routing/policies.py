@@ -5,8 +5,8 @@ from typing import Self
 from pydantic import Field, model_validator
 from spanhouse_runtime.config_file import Duration, Section
 
-from spanhouse_alerting.alert import Alert
-from spanhouse_alerting.matchers import Matcher, Matchers
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.matchers import Matcher, Matchers
 
 _FIRINGS_RETENTION = 3_600_000
 _DEFAULT_DELAY = 900_000

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Iterator, Sequence
 
-from spanhouse_alerting.matchers import Matcher, format_matchers
+from spanhouse_alerting.records.matchers import Matcher, format_matchers
 from spanhouse_alerting.routing.alertmanager_file import AlertmanagerFile, Route
 
 _ALTERNATIVES = re.compile(r"[\w |:/-]*")

@@ -3,8 +3,8 @@
 from dataclasses import dataclass
 from typing import ClassVar
 
-from spanhouse_alerting.alert import Severity
-from spanhouse_alerting.record import Record
+from spanhouse_alerting.records.alert import Severity
+from spanhouse_alerting.records.record import Record
 from spanhouse_alerting.routing.tree import GroupIdentity
 
 CLOSED_RETENTION = 3_600_000

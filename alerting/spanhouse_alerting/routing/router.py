@@ -6,14 +6,14 @@ from dataclasses import dataclass
 from itertools import product
 from typing import NamedTuple
 
-from spanhouse_alerting.alert import AUTOMATIC_LABELS, INCIDENT_LABEL, SEVERITIES, Alert, Labels, Severity
-from spanhouse_alerting.matchers import matches
+from spanhouse_alerting.records.alert import AUTOMATIC_LABELS, INCIDENT_LABEL, SEVERITIES, Alert, Labels, Severity
+from spanhouse_alerting.records.matchers import matches
+from spanhouse_alerting.records.state import TenantState
 from spanhouse_alerting.routing.alertmanager_file import AlertmanagerFile
 from spanhouse_alerting.routing.policies import Escalation, Maintenance
 from spanhouse_alerting.routing.silence_index import MatchingSilences, SilenceIndex
 from spanhouse_alerting.routing.time_intervals import TimeInterval
 from spanhouse_alerting.routing.tree import GroupIdentity, Node, build_tree, escalation_node, subscription_node
-from spanhouse_alerting.state import TenantState
 
 type _Inhibition = tuple[int, tuple[str, ...], bool]
 """The index of an inhibit rule, the values of its `equal` labels, and whether an alert may match both of its sides."""

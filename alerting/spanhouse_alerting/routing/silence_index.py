@@ -4,10 +4,10 @@ from bisect import bisect_left, insort
 from dataclasses import dataclass, field
 from itertools import takewhile
 
-from spanhouse_alerting.alert import Labels
-from spanhouse_alerting.matchers import matches
-from spanhouse_alerting.silence import Silence
-from spanhouse_alerting.state import TenantState
+from spanhouse_alerting.records.alert import Labels
+from spanhouse_alerting.records.matchers import matches
+from spanhouse_alerting.records.silence import Silence
+from spanhouse_alerting.records.state import TenantState
 
 
 class SilenceIndex:

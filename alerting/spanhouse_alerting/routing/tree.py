@@ -4,8 +4,8 @@ from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 
-from spanhouse_alerting.alert import INCIDENT_LABEL, Labels, fingerprint
-from spanhouse_alerting.matchers import Matcher, format_matchers, matches, quote
+from spanhouse_alerting.records.alert import INCIDENT_LABEL, Labels, fingerprint
+from spanhouse_alerting.records.matchers import Matcher, format_matchers, matches, quote
 from spanhouse_alerting.routing.alertmanager_file import ALL_LABELS, AlertmanagerFile, Route
 from spanhouse_alerting.routing.policies import Escalation
 from spanhouse_alerting.routing.time_intervals import TimeInterval

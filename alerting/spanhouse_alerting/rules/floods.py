@@ -5,8 +5,8 @@ from typing import Any
 from spanhouse_query.interface.series import METRIC_NAME
 from spanhouse_query.interface.tenant_data import Reader, TenantQueries
 from spanhouse_runtime.units import DAY_S, MINUTE_MS
-from spanhouse_storage.client_addresses import ADDRESS_KEYS, FLOOD_METRIC
-from spanhouse_storage.span_columns import IS_ENTRY
+from spanhouse_storage.semantics.client_addresses import ADDRESS_KEYS, FLOOD_METRIC
+from spanhouse_storage.semantics.span_columns import IS_ENTRY
 from spanhouse_storage.table_watch import TableWatch
 
 from spanhouse_alerting.evaluation.recording import Sample, store_series

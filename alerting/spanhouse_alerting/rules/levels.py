@@ -6,8 +6,8 @@ from spanhouse_query.interface.metric_sources import UNUSUAL_GAUGE, Question
 from spanhouse_query.interface.promql import parse, selectors_in
 from spanhouse_runtime.units import MINUTE_MS
 
-from spanhouse_alerting.alert import BUILTIN, Alert
 from spanhouse_alerting.evaluation.accepted_level import AcceptedLevel
+from spanhouse_alerting.records.alert import BUILTIN, Alert
 from spanhouse_alerting.rules.builtin import builtin_groups
 
 _MAX_HISTORY = 10 * MINUTE_MS

@@ -4,10 +4,10 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from typing import ClassVar
 
-from spanhouse_alerting.alert import BUILTIN
 from spanhouse_alerting.files.rule_file import Rule, RuleGroup
 from spanhouse_alerting.files.simple_rule import receiver_label
-from spanhouse_alerting.record import Record
+from spanhouse_alerting.records.alert import BUILTIN
+from spanhouse_alerting.records.record import Record
 from spanhouse_alerting.rules.threshold import find_threshold, replace_threshold
 
 

@@ -17,13 +17,13 @@ from spanhouse_query.interface.metric_sources import HAS_POINTS, points_from
 from spanhouse_query.interface.series import METRIC_NAME, Steps
 from spanhouse_query.interface.tenant_data import RequestContext, TenantQueries
 from spanhouse_runtime.units import HOUR_MS, MINUTE_MS
-from spanhouse_storage.conventions import HTTP_STATUS, RPC_STATUS, RPC_SYSTEM
+from spanhouse_storage.semantics.conventions import HTTP_STATUS, RPC_STATUS, RPC_SYSTEM
 lazy from spanhouse_native import has_request_failed
 
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.evaluation.catalogue import read_series_version
 from spanhouse_alerting.evaluation.promql import evaluate_in_context
 from spanhouse_alerting.evaluation.recording import Sample, store_series
+from spanhouse_alerting.records.alert import Alert
 
 _METRICS = ["http.server.request.duration", "http.server.duration", "rpc.server.duration", "rpc.server.call.duration"]
 _SENDERS_SQL = f"""

@@ -8,10 +8,10 @@ import json
 from dataclasses import replace
 from typing import NamedTuple
 
-from spanhouse_alerting.alert import Alert
-from spanhouse_alerting.notification import Change, Notification
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.notification import Change, Notification
+from spanhouse_alerting.records.state import TenantState
 from spanhouse_alerting.standby.member import Entry, GroupMember
-from spanhouse_alerting.state import TenantState
 
 # By how much later than another member one may notice a change.
 _TOLERANCE = 300_000

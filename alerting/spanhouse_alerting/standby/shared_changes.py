@@ -3,12 +3,12 @@
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
 
-from spanhouse_alerting.acknowledgement import Acknowledgement
 from spanhouse_alerting.commits.encoding import RecordDecoder, encode_record
-from spanhouse_alerting.record import Record
-from spanhouse_alerting.silence import Silence
+from spanhouse_alerting.records.acknowledgement import Acknowledgement
+from spanhouse_alerting.records.record import Record
+from spanhouse_alerting.records.silence import Silence
+from spanhouse_alerting.records.state import TenantState
 from spanhouse_alerting.standby.member import Entry, GroupMember
-from spanhouse_alerting.state import TenantState
 
 _TYPES: tuple[type[Acknowledgement | Silence], ...] = (Acknowledgement, Silence)
 # A member that returns within this time does not bring back an earlier version of a record that has expired.

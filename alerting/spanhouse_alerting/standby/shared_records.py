@@ -10,11 +10,11 @@ from spanhouse_alerting.commits.encoding import RecordDecoder, encode_record
 from spanhouse_alerting.evaluation.accepted_level import AcceptedLevel
 from spanhouse_alerting.files.stored_group import StoredGroup
 from spanhouse_alerting.receivers.stored_receiver import StoredReceiver, is_secret
-from spanhouse_alerting.record import Record
-from spanhouse_alerting.report import ReportSchedule
+from spanhouse_alerting.records.record import Record
+from spanhouse_alerting.records.report import ReportSchedule
+from spanhouse_alerting.records.state import TenantState
 from spanhouse_alerting.rules.overrides import RuleOverride
 from spanhouse_alerting.standby.member import Changes, RecordKey, Records, SharedRecord
-from spanhouse_alerting.state import TenantState
 
 _TYPES: tuple[type[ReportSchedule | RuleOverride | AcceptedLevel | StoredGroup | StoredSlo | StoredReceiver], ...] = (
     ReportSchedule,

@@ -16,8 +16,8 @@ from spanhouse_runtime.templates.times import Time
 from spanhouse_runtime.templates.values import Functions, HasMethods, StringMap, Struct
 from spanhouse_storage.tenant import DEFAULT_TENANT
 
-from spanhouse_alerting.alert import Alert, Labels
-from spanhouse_alerting.notification import Notification
+from spanhouse_alerting.records.alert import Alert, Labels
+from spanhouse_alerting.records.notification import Notification
 
 
 class _Strings(HasMethods, list[object]):

@@ -25,7 +25,7 @@ from spanhouse_runtime.templates.times import RFC_3339, Duration, Location, Time
 from spanhouse_runtime.templates.values import Functions, Struct
 from spanhouse_runtime.units import MILLISECOND_NS
 
-from spanhouse_alerting.alert import Labels
+from spanhouse_alerting.records.alert import Labels
 from spanhouse_alerting.templates.inspection import find_problems
 from spanhouse_alerting.templates.notification_data import example_data, replace_route_labels, size_of
 

@@ -23,7 +23,7 @@ from spanhouse_runtime.templates.times import Duration
 from spanhouse_runtime.templates.values import Functions, StringMap, Struct, field_of
 from spanhouse_runtime.units import SECOND_NS
 
-from spanhouse_alerting.alert import Labels
+from spanhouse_alerting.records.alert import Labels
 from spanhouse_alerting.templates.inspection import find_problems
 
 type Query = Callable[[str], Sequence[tuple[Labels, float]]]

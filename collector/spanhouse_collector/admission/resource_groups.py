@@ -6,7 +6,7 @@ from functools import cache, lru_cache
 from google.protobuf.message import DecodeError
 from google.protobuf.wrappers_pb2 import BytesValue
 from opentelemetry.proto.common.v1.common_pb2 import KeyValue
-from spanhouse_storage.conventions import ENVIRONMENT
+from spanhouse_storage.semantics.conventions import ENVIRONMENT
 
 from spanhouse_collector.admission.service_names import create_request_type
 from spanhouse_collector.errors import MalformedRequest, PayloadTooLarge

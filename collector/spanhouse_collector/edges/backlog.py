@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterable, Mapping
 from spanhouse_calls.rollup_tables import MINUTES
 from spanhouse_runtime.units import MINUTE_MS, MINUTE_S
 from spanhouse_storage import QueryLimits, Store
-from spanhouse_storage.expiry import expiry_time
+from spanhouse_storage.retention.expiry import expiry_time
 
 from spanhouse_collector.background_job import DatabaseTask
 from spanhouse_collector.config import RollupConfig

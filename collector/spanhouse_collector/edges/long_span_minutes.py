@@ -10,7 +10,7 @@ from spanhouse_calls.spans import Kind, Operation
 from spanhouse_runtime.units import MINUTE_NS, MINUTE_S
 from spanhouse_storage import QueryLimits, Store
 from spanhouse_storage.columns import Columns
-from spanhouse_storage.span_columns import start_ns
+from spanhouse_storage.semantics.span_columns import start_ns
 
 from spanhouse_collector.edges.key_search import KeySearch
 from spanhouse_collector.edges.units import Unit

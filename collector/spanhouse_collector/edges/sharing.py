@@ -18,8 +18,8 @@ from anyio import to_thread
 from spanhouse_runtime.units import MINUTE_S
 from spanhouse_runtime.varint import decode_varint
 from spanhouse_storage import Store
-from spanhouse_storage.lease_keepers import LEASE_LIMITS
-from spanhouse_storage.leases import TAKEOVER_SECONDS
+from spanhouse_storage.leases.keepers import LEASE_LIMITS
+from spanhouse_storage.leases.lease import TAKEOVER_SECONDS
 from spanhouse_storage.rows import Row, encode_rows
 
 from spanhouse_collector.background_job import BackgroundJob, DatabaseTask

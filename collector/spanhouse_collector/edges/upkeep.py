@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from spanhouse_calls.rollup_tables import DAYS, HOURS, MINUTES
 from spanhouse_runtime.units import DAY_S, HOUR_S
 from spanhouse_storage import QueryLimits, Retention, Store
-from spanhouse_storage.expiry import expiry_time
+from spanhouse_storage.retention.expiry import expiry_time
 
 from spanhouse_collector.edges.clock import MINUTE_VERSION_OFFSET, VERSIONS_PER_MS
 from spanhouse_collector.edges.sweep import EdgeSweep

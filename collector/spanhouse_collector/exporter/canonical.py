@@ -5,7 +5,7 @@ Converted requests have none of them.
 """
 
 from google.protobuf.message import DecodeError
-from spanhouse_storage.frame import Frame, encode_frame
+from spanhouse_storage.ingest.frame import Frame, encode_frame
 
 from spanhouse_collector.signals import Arrival, OtlpSignal
 

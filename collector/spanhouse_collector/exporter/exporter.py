@@ -10,9 +10,9 @@ from collections.abc import Callable
 from anyio import CapacityLimiter, to_thread
 from spanhouse_storage import Store, StoreError
 from spanhouse_storage.errors import ShardUnavailable
-from spanhouse_storage.frame import read_segment
+from spanhouse_storage.ingest.frame import read_segment
+from spanhouse_storage.ingest.stored_blocks import was_upgraded_within
 from spanhouse_storage.lost_parts import insert_and_compare, may_have_lost_parts
-from spanhouse_storage.stored_blocks import was_upgraded_within
 
 from spanhouse_collector.exporter.deduplication_window import MAX_SAFE_SEGMENTS, DeduplicationWindow
 from spanhouse_collector.exporter.isolation import FaultIsolation

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from spanhouse_storage import DataRefused, RequestTooLarge, Store, StoreError
 from spanhouse_storage.errors import is_out_of_memory
-from spanhouse_storage.frame import Frame, read_segment
+from spanhouse_storage.ingest.frame import Frame, read_segment
 
 from spanhouse_collector.exporter.canonical import canonicalize_frame
 from spanhouse_collector.exporter.partial_inserts import are_spans_stored, is_partly_stored

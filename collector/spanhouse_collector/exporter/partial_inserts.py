@@ -11,7 +11,7 @@ from collections.abc import Collection, Sequence
 from spanhouse_runtime.units import DAY_NS
 from spanhouse_storage import Store
 from spanhouse_storage.errors import ShardUnavailable
-from spanhouse_storage.frame import Frame, encode_frame
+from spanhouse_storage.ingest.frame import Frame, encode_frame
 lazy from spanhouse_native import SpanRow, read_spans
 
 from spanhouse_collector.exporter.canonical import canonicalize_request

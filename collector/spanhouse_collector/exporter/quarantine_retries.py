@@ -9,7 +9,7 @@ import anyio
 from anyio import to_thread
 from spanhouse_runtime.durable_files import sync_directory
 from spanhouse_runtime.periodic import Job
-from spanhouse_storage.frame import SEGMENT_SUFFIX, read_segment
+from spanhouse_storage.ingest.frame import SEGMENT_SUFFIX, read_segment
 
 from spanhouse_collector.quarantine import Quarantine, QuarantineKind
 from spanhouse_collector.write_ahead_log import Segment, WriteAheadLog

@@ -14,7 +14,7 @@ from prometheus_client import Counter
 from spanhouse_storage import Store, StoreError, StoreUnavailable
 from spanhouse_storage.cluster.shards import Shard
 from spanhouse_storage.errors import is_out_of_memory, is_shard_down
-from spanhouse_storage.native import Blocks
+from spanhouse_storage.ingest.native import Blocks
 
 from spanhouse_collector.exporter.partial_inserts import may_have_forgotten
 from spanhouse_collector.signals import OtlpSignal

@@ -6,7 +6,7 @@ new rows in unix milliseconds; slices and slice, the number of parts in which se
 
 from dataclasses import dataclass
 
-from spanhouse_storage.counter_resets import CounterPoint, is_reset_sql
+from spanhouse_storage.semantics.counter_resets import CounterPoint, is_reset_sql
 
 SERIES_SLICE = "tenant = {tenant:String} AND series % {slices:UInt32} = {slice:UInt32}"
 VERSION = "fromUnixTimestamp64Milli({seen:Int64}, 'UTC')"

@@ -10,7 +10,7 @@ from typing import Any, ClassVar
 from anyio import CapacityLimiter
 from spanhouse_runtime.units import unix_milliseconds
 from spanhouse_storage import QueryLimits, Store, StoreError, StoreUnavailable
-from spanhouse_storage.expiry import expiry_time
+from spanhouse_storage.retention.expiry import expiry_time
 from spanhouse_storage.table_watch import TableWatch
 
 from spanhouse_collector.background_job import BackgroundJob

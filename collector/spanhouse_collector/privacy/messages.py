@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from spanhouse_storage.conventions import CLIENT_SERVICE, DB_NAMESPACE, PEER_ADDRESS, SERVER_SERVICE
+from spanhouse_storage.semantics.conventions import CLIENT_SERVICE, DB_NAMESPACE, PEER_ADDRESS, SERVER_SERVICE
 
 from spanhouse_collector.privacy.actions import MASK, create_hash
 from spanhouse_collector.privacy.repeats import mask_repeats, select_texts

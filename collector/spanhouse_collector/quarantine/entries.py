@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from spanhouse_runtime.durable_files import sync_directory, write_durably
-from spanhouse_storage.frame import SEGMENT_SUFFIX, DamagedRange, Frame, scan
+from spanhouse_storage.ingest.frame import SEGMENT_SUFFIX, DamagedRange, Frame, scan
 
 from spanhouse_collector.quarantine.quarantine import METADATA_SUFFIX, RETRY_DIRECTORY, QuarantineKind
 from spanhouse_collector.signals import SIGNALS

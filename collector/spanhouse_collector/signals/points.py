@@ -7,7 +7,7 @@ from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import (
     ExportMetricsServiceRequest,
     ExportMetricsServiceResponse,
 )
-from spanhouse_storage import engine
+from spanhouse_storage.engine import interface
 lazy from spanhouse_native import ItemCounts, check_metrics
 
 from spanhouse_collector.signals.signal import (
@@ -64,7 +64,7 @@ def _conclude(body: bytes, counts: ItemCounts, _: Arrival) -> ValidationResult:
 METRICS = OtlpSignal(
     name="metrics",
     item_name="points",
-    storage_signal=engine.METRICS,
+    storage_signal=interface.METRICS,
     request_type=ExportMetricsServiceRequest,
     response_type=ExportMetricsServiceResponse,
     rejected_field="rejected_data_points",

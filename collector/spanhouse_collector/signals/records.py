@@ -6,7 +6,7 @@ Only its age can make a record invalid. Old records are removed, because ClickHo
 from itertools import chain, repeat
 
 from opentelemetry.proto.collector.logs.v1.logs_service_pb2 import ExportLogsServiceRequest, ExportLogsServiceResponse
-from spanhouse_storage import engine
+from spanhouse_storage.engine import interface
 lazy from spanhouse_native import ItemCounts, check_logs
 
 from spanhouse_collector.signals.signal import Arrival, OtlpSignal, SegmentTables, ValidationResult
@@ -59,7 +59,7 @@ def has_one_coarse_time(body: bytes) -> bool:
 LOGS = OtlpSignal(
     name="logs",
     item_name="records",
-    storage_signal=engine.LOGS,
+    storage_signal=interface.LOGS,
     request_type=ExportLogsServiceRequest,
     response_type=ExportLogsServiceResponse,
     rejected_field="rejected_log_records",

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple, Protocol
 
 from google.protobuf.message import Message
-from spanhouse_storage.engine import Signal
+from spanhouse_storage.engine.interface import Signal
 
 # Timestamps are trusted from 30 days before to one hour after the arrival of a request.
 TRUSTED_PAST = 30 * 86_400 * 10**9

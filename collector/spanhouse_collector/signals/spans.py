@@ -4,7 +4,7 @@ from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import (
     ExportTraceServiceRequest,
     ExportTraceServiceResponse,
 )
-from spanhouse_storage import engine
+from spanhouse_storage.engine import interface
 lazy from spanhouse_native import TraceCounts, check_traces
 
 from spanhouse_collector.signals.signal import Arrival, OtlpSignal, SegmentTables, ValidationResult
@@ -31,7 +31,7 @@ def _conclude(_: bytes, counts: TraceCounts, arrival: Arrival) -> ValidationResu
 TRACES = OtlpSignal(
     name="traces",
     item_name="spans",
-    storage_signal=engine.TRACES,
+    storage_signal=interface.TRACES,
     request_type=ExportTraceServiceRequest,
     response_type=ExportTraceServiceResponse,
     rejected_field="rejected_spans",

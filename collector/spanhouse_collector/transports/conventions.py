@@ -2,8 +2,8 @@
 
 from collections.abc import Iterable, Mapping
 
-from spanhouse_storage.conventions import DB_NAMESPACE, DB_QUERY, DB_SYSTEM, DESTINATION, MESSAGING_SYSTEM
-from spanhouse_storage.span_columns import STATEMENT_TAGS
+from spanhouse_storage.semantics.conventions import DB_NAMESPACE, DB_QUERY, DB_SYSTEM, DESTINATION, MESSAGING_SYSTEM
+from spanhouse_storage.semantics.span_columns import STATEMENT_TAGS
 
 # Tags that name a queue or topic, the most exact first, with the messaging system that they imply.
 _DESTINATION_TAGS = {

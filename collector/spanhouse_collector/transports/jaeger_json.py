@@ -6,7 +6,7 @@ This is the reverse of the specification's "OpenTelemetry to Jaeger Transformati
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from spanhouse_storage.conventions import SCOPE_NAME, SCOPE_VERSION, SERVER_SERVICE, first_value
+from spanhouse_storage.semantics.conventions import SCOPE_NAME, SCOPE_VERSION, SERVER_SERVICE, first_value
 
 from spanhouse_collector.signals import Repairs
 from spanhouse_collector.transports.conventions import database_attributes, messaging_attributes

@@ -11,7 +11,7 @@ from opentelemetry.proto.resource.v1.resource_pb2 import Resource
 from opentelemetry.proto.trace.v1.trace_pb2 import ResourceSpans, ScopeSpans, Span, Status
 from spanhouse_runtime.units import MICROSECOND_NS
 from spanhouse_runtime.varint import encode_field
-from spanhouse_storage.conventions import ENVIRONMENT, SERVER_SERVICE, first_value
+from spanhouse_storage.semantics.conventions import ENVIRONMENT, SERVER_SERVICE, first_value
 
 from spanhouse_collector.transports.conventions import database_attributes, messaging_attributes
 from spanhouse_collector.transports.zipkin_span import ZipkinSpan

@@ -7,7 +7,7 @@ meaning only together with the other records of its id, which may be in other re
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
-from spanhouse_storage.shared_spans import derive_server_id
+from spanhouse_storage.semantics.shared_spans import derive_server_id
 
 type SpanKey = tuple[bytes, bytes]
 """Trace id and span id. An empty span id stands for any span of the trace."""

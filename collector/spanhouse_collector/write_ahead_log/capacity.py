@@ -5,7 +5,7 @@ import os
 from contextlib import suppress
 from pathlib import Path
 
-from spanhouse_storage.spare_space import SpareSpace
+from spanhouse_storage.engine.spare_space import SpareSpace
 
 from spanhouse_collector.admission.retry_after import DrainRate, Outage, retry_delay
 from spanhouse_collector.config import CollectorConfig

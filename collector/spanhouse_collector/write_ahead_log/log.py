@@ -7,7 +7,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from anyio import to_thread
-from spanhouse_storage.frame import Frame
+from spanhouse_storage.ingest.frame import Frame
 
 from spanhouse_collector.config import CollectorConfig
 from spanhouse_collector.errors import RetryableError, RetryCause

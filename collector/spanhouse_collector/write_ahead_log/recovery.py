@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from spanhouse_runtime.durable_files import TEMPORARY_SUFFIX, sync_directory, write_durably
-from spanhouse_storage.frame import SEGMENT_SUFFIX, DamagedRange, Frame, read_segment
+from spanhouse_storage.ingest.frame import SEGMENT_SUFFIX, DamagedRange, Frame, read_segment
 
 from spanhouse_collector.quarantine import Quarantine, QuarantineKind
 from spanhouse_collector.write_ahead_log.replacement import original_path

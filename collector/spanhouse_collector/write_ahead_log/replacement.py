@@ -10,7 +10,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from spanhouse_runtime.durable_files import sync_directory, write_durably
-from spanhouse_storage.frame import Frame
+from spanhouse_storage.ingest.frame import Frame
 
 from spanhouse_collector.write_ahead_log.segment import SHARDS_MARK, Segment, SegmentShards
 

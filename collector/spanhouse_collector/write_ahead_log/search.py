@@ -3,7 +3,7 @@
 from collections.abc import Collection
 from pathlib import Path
 
-from spanhouse_storage.frame import SEGMENT_SUFFIX
+from spanhouse_storage.ingest.frame import SEGMENT_SUFFIX
 
 _MAX_SEARCHED_BYTES = 64 << 20  # for all ids together; a longer search would cost more than an insert
 _CHUNK_BYTES = 1 << 18

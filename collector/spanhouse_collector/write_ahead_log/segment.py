@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from spanhouse_runtime.durable_files import sync_directory, sync_file
-from spanhouse_storage.frame import SEGMENT_SUFFIX
+from spanhouse_storage.ingest.frame import SEGMENT_SUFFIX
 
 _PERMANENT_READ_ERRORS = {
     errno.EACCES,

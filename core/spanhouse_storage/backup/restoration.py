@@ -18,10 +18,10 @@ from spanhouse_storage.damage.links import METADATA_LINK
 from spanhouse_storage.damage.repair import set_aside
 from spanhouse_storage.data_dir import DataDirectory
 from spanhouse_storage.migrations.former_tables import ALL_TTLS
-from spanhouse_storage.retention import cancel_changes
+from spanhouse_storage.retention.periods import cancel_changes
+from spanhouse_storage.retention.ttl_rules import LONGEST_PLAIN_PERIOD, POSTPONEMENT, TtlRules
 from spanhouse_storage.store import Store, open_store
 from spanhouse_storage.tables import Period
-from spanhouse_storage.ttl_rules import LONGEST_PLAIN_PERIOD, POSTPONEMENT, TtlRules
 
 _TTL_CLAUSE = re.compile(rb"^TTL (.*)\n", re.MULTILINE)
 _UNPINNED_MARKS = "important_traces WHERE reason != 'pinned'"

@@ -14,8 +14,8 @@ from spanhouse_storage.backup.archive import BackupError, Source
 from spanhouse_storage.damage.links import METADATA_LINK
 from spanhouse_storage.damage.register import REGISTER_FILE
 from spanhouse_storage.data_dir import DataDirectory
-from spanhouse_storage.embedded import SNAPSHOT
-from spanhouse_storage.frame import SEGMENT_SUFFIX, Frame, scan
+from spanhouse_storage.engine.embedded import SNAPSHOT
+from spanhouse_storage.ingest.frame import SEGMENT_SUFFIX, Frame, scan
 from spanhouse_storage.store import Store
 
 # The engine lists the tables, because a stopped directory may have those of an earlier version.

@@ -101,3 +101,9 @@ def read_layout(client: Client, database: str) -> Layout:
     # The user of a single server may not read `system.clusters`. Without Keeper, it may lack a replicated database.
     is_cluster = engines and (engines[0][0] == "Replicated" or client.query(_CLUSTER, name).result_rows)
     return cluster if is_cluster else Layout(database)
+
+
+def without_views(layout: Layout, table: str) -> dict[str, str]:
+    """Return the setting that hides the rows of an insert from materialized views, whose tables get them otherwise."""
+    database = layout.shard_database if is_sharded(table) else layout.database
+    return {"additional_table_filters": f"{{{literal(f'{database}.{table}')}: '0'}}"}

@@ -9,9 +9,9 @@ from clickhouse_connect.driver.exceptions import ClickHouseError
 
 from spanhouse_storage.cluster.layout import Layout
 from spanhouse_storage.config import ServerConfig
-from spanhouse_storage.engine import Settings
+from spanhouse_storage.engine.interface import Settings
+from spanhouse_storage.engine.server import MIN_CLUSTER_VERSION, ServerEngine, require_version
 from spanhouse_storage.errors import StoreError, open_error
-from spanhouse_storage.server import MIN_CLUSTER_VERSION, ServerEngine, require_version
 
 _MACROS = ("cluster", "shard", "replica")
 _SAMPLES = 12  # connections that show whether an address leads to several servers

@@ -24,7 +24,7 @@ from spanhouse_storage.damage.table_files import (
     repair_definitions,
     repair_other_files,
 )
-from spanhouse_storage.engine_import import TEMPORARY_FILES
+from spanhouse_storage.engine.chdb_import import TEMPORARY_FILES
 from spanhouse_storage.errors import StoreError
 from spanhouse_storage.part_names import PartName, is_covered, parse_part_names
 from spanhouse_storage.sql import identifier

@@ -6,8 +6,8 @@ from collections.abc import Callable
 import anyio
 
 from spanhouse_storage.errors import StoreError
-from spanhouse_storage.lease_keepers import POLL_SECONDS, BlockingLeaseKeeper
-from spanhouse_storage.leases import HOLD_SECONDS
+from spanhouse_storage.leases.keepers import POLL_SECONDS, BlockingLeaseKeeper
+from spanhouse_storage.leases.lease import HOLD_SECONDS
 
 
 class Leadership:

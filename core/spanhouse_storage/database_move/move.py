@@ -12,7 +12,7 @@ from spanhouse_storage.database_move import checks
 from spanhouse_storage.database_move.leadership import Leadership
 from spanhouse_storage.database_move.partitions import TableMove, create_records
 from spanhouse_storage.errors import StoreError
-from spanhouse_storage.lease_keepers import BlockingLeaseKeeper
+from spanhouse_storage.leases.keepers import BlockingLeaseKeeper
 from spanhouse_storage.migrations import check_schema
 from spanhouse_storage.store import Store
 from spanhouse_storage.tables import HISTORY, PLACEMENTS, STATE, Placement, State

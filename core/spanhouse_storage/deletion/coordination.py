@@ -8,7 +8,7 @@ from contextlib import asynccontextmanager
 from spanhouse_runtime.periodic import Job
 
 from spanhouse_storage.errors import StoreError
-from spanhouse_storage.lease_keepers import DELETION_LEASE, LEASE_LIMITS, holding
+from spanhouse_storage.leases.keepers import DELETION_LEASE, LEASE_LIMITS, holding
 from spanhouse_storage.pool import QueryPool
 from spanhouse_storage.rows import insert_rows, select_row
 from spanhouse_storage.running_inserts import wait_for_inserts

@@ -8,7 +8,7 @@ import uuid
 from collections.abc import Sequence
 
 from spanhouse_storage.deletion.mutations import OF_TENANT, Mutations
-from spanhouse_storage.span_columns import IS_ERROR, LIMITED_DURATION, START_NS
+from spanhouse_storage.semantics.span_columns import IS_ERROR, LIMITED_DURATION, START_NS
 from spanhouse_storage.tables import DELETIONS, Deletion
 
 REFERENCES = "deletion_references"

@@ -2,11 +2,11 @@
 
 from typing import NamedTuple
 
-from spanhouse_storage.client_addresses import FLOOD_METRIC
 from spanhouse_storage.deletion.mutations import Mutations
 from spanhouse_storage.deletion.references import remove_exemplars
 from spanhouse_storage.deletion.selection import NOTHING, Selection
-from spanhouse_storage.service_names import SERIES_WITH_SERVICES
+from spanhouse_storage.semantics.client_addresses import FLOOD_METRIC
+from spanhouse_storage.semantics.service_names import SERIES_WITH_SERVICES
 from spanhouse_storage.tables import DELETIONS, Deletion
 
 

@@ -13,7 +13,7 @@ What it has acknowledged stays in its WAL, from which the new version stores it.
 import asyncio
 
 from spanhouse_storage.errors import SchemaError
-from spanhouse_storage.leases import TAKEOVER_SECONDS
+from spanhouse_storage.leases.lease import TAKEOVER_SECONDS
 from spanhouse_storage.lost_parts import COMPARISONS, IDEMPOTENT_TABLES
 from spanhouse_storage.migrations.upgrade import Upgrade
 from spanhouse_storage.running_inserts import wait_for_inserts

@@ -17,12 +17,12 @@ from spanhouse_storage.cluster.placement import is_sharded
 from spanhouse_storage.config import Retention
 from spanhouse_storage.damage.table_files import require_definitions
 from spanhouse_storage.errors import SchemaError
-from spanhouse_storage.lease_keepers import LEASE_LIMITS, holding
+from spanhouse_storage.leases.keepers import LEASE_LIMITS, holding
 from spanhouse_storage.migrations import exclusion, history, one_layout
 from spanhouse_storage.migrations.former_tables import ALL_PLACEMENTS, INGEST_INPUTS, INGEST_VIEWS
 from spanhouse_storage.migrations.preconditions import require_privileges
 from spanhouse_storage.migrations.upgrade import Report, Upgrade, change_tables
-from spanhouse_storage.retention import ttl_clauses
+from spanhouse_storage.retention.periods import ttl_clauses
 from spanhouse_storage.schema.definitions import materialized_views, table_statements, view_statements
 from spanhouse_storage.schema_changes import wait_for_table
 from spanhouse_storage.sql import statements

@@ -9,21 +9,21 @@ from typing import Any
 
 from anyio import to_thread
 
-from spanhouse_storage.client_settings import LOAD_SETTINGS
 from spanhouse_storage.cluster.ddl import translate
 from spanhouse_storage.cluster.placement import is_sharded
 from spanhouse_storage.cluster.replicas import wait_for_replicas
 from spanhouse_storage.cluster_admin.growth import count_used_shards
 from spanhouse_storage.config import MIB, QueryLimits
-from spanhouse_storage.engine import Settings
+from spanhouse_storage.engine.client_settings import LOAD_SETTINGS
+from spanhouse_storage.engine.interface import Settings
 from spanhouse_storage.errors import StoreUnavailable
 from spanhouse_storage.migrations.former_tables import ALL_PLACEMENTS
-from spanhouse_storage.retention import TABLE_TTL
+from spanhouse_storage.retention.periods import TABLE_TTL
+from spanhouse_storage.retention.ttl_rules import TtlRules
 from spanhouse_storage.rows import select_rows
 from spanhouse_storage.schema_changes import change_schema
 from spanhouse_storage.sql import identifier, literal
 from spanhouse_storage.store import Store
-from spanhouse_storage.ttl_rules import TtlRules
 
 type Report = Callable[[str], None]
 

@@ -9,17 +9,16 @@ from one block to another.
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from spanhouse_storage.client_settings import LOAD_SETTINGS
-from spanhouse_storage.cluster.layout import Layout
-from spanhouse_storage.cluster.placement import is_sharded, placement_of, sharding_key
+from spanhouse_storage.cluster.layout import without_views
+from spanhouse_storage.cluster.placement import placement_of, sharding_key
 from spanhouse_storage.cluster.shards import Shard
 from spanhouse_storage.config import MIB
-from spanhouse_storage.engine import Settings
+from spanhouse_storage.engine.client_settings import LOAD_SETTINGS
+from spanhouse_storage.engine.interface import Settings
 from spanhouse_storage.errors import StoreError, is_out_of_memory
 from spanhouse_storage.pool import QueryPool
 from spanhouse_storage.promotion.plan import Step
 from spanhouse_storage.promotion.tables import Key, Table, key_literal
-from spanhouse_storage.sql import literal
 from spanhouse_storage.tables import Placement
 
 BLOCK_BYTES = 16 * MIB
@@ -107,12 +106,6 @@ class BlockReader:
         row = f"SELECT {names} FROM {self._table.name} WHERE {condition} ORDER BY {', '.join(key)} LIMIT 1"
         rows = (await self._source.rows(f"SELECT [{values}] AS key FROM ({row} OFFSET {self._rows - 1})")).rows
         return [key_literal(*value) for value in rows[0]["key"]] if rows else None
-
-
-def without_views(layout: Layout, table: str) -> Settings:
-    """Return the setting that hides the rows of an insert from materialized views, whose tables are copied anyway."""
-    database = layout.shard_database if is_sharded(table) else layout.database
-    return {"additional_table_filters": f"{{{literal(f'{database}.{table}')}: '0'}}"}
 
 
 async def insert_block(target: QueryPool, block: Block, token: str, shards: Sequence[Shard]) -> None:

@@ -28,7 +28,7 @@ from spanhouse_storage.promotion.plan import Plan, make_plan
 from spanhouse_storage.promotion.switch import copy_state
 from spanhouse_storage.promotion.tables import Key, read_tables
 from spanhouse_storage.promotion.target import delete_state, require_empty
-from spanhouse_storage.retention import copy_retention
+from spanhouse_storage.retention.periods import copy_retention
 from spanhouse_storage.store import Store, open_store
 
 logger = logging.getLogger(__name__)

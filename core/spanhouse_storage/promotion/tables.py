@@ -5,9 +5,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from spanhouse_storage.pool import QueryPool
-from spanhouse_storage.retention import TABLE_TTL
+from spanhouse_storage.retention.periods import TABLE_TTL
+from spanhouse_storage.retention.ttl_rules import TtlRules
 from spanhouse_storage.sql import literal
-from spanhouse_storage.ttl_rules import TtlRules
 
 Key = Sequence[str]
 """SQL literals for the values of a sorting key."""

@@ -6,11 +6,11 @@ from collections.abc import Callable, Sequence
 from contextlib import closing
 from itertools import product
 
+from spanhouse_storage.cluster.layout import without_views
 from spanhouse_storage.cluster_admin.servers import join_servers, require_shared_tables
 from spanhouse_storage.config import ServerConfig, StoreConfig
 from spanhouse_storage.errors import StoreError
 from spanhouse_storage.migrations import migrate
-from spanhouse_storage.promotion.blocks import without_views
 from spanhouse_storage.schema_changes import change_schema, wait_for_table
 from spanhouse_storage.sql import settings_clause
 from spanhouse_storage.store import Store, open_store

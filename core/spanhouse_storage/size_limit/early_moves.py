@@ -2,9 +2,9 @@
 
 from collections.abc import Sequence
 
-from spanhouse_storage.cold_storage import COLD_TABLES
 from spanhouse_storage.config import ColdStorage
 from spanhouse_storage.pool import QueryPool
+from spanhouse_storage.retention.cold_storage import COLD_TABLES
 from spanhouse_storage.sql import literal
 from spanhouse_storage.usage import Partition
 

@@ -12,12 +12,12 @@ from collections.abc import Callable, Collection
 
 from spanhouse_runtime.units import DAY_S, HOUR_S
 
-from spanhouse_storage.engine import Settings
+from spanhouse_storage.engine.interface import Settings
 from spanhouse_storage.errors import StoreError
-from spanhouse_storage.retention import TABLE_TTL
+from spanhouse_storage.retention.periods import TABLE_TTL
+from spanhouse_storage.retention.ttl_rules import TtlRules
 from spanhouse_storage.sql import settings_clause
 from spanhouse_storage.store import Store
-from spanhouse_storage.ttl_rules import TtlRules
 
 RED_TIERS = {"red_1h": "hour", "red_1d": "day"}
 

@@ -9,7 +9,7 @@ import logging
 from collections.abc import Callable
 
 from spanhouse_storage.errors import StoreError, StoreUnavailable
-from spanhouse_storage.lease_keepers import BlockingLeaseKeeper
+from spanhouse_storage.leases.keepers import BlockingLeaseKeeper
 from spanhouse_storage.schema.definitions import materialized_views
 from spanhouse_storage.sql import literal
 from spanhouse_storage.store import Store

@@ -2,9 +2,9 @@
 
 from dataclasses import dataclass
 
-from spanhouse_alerting.matchers import matches
+from spanhouse_alerting.records.matchers import matches
+from spanhouse_alerting.records.silence import Silence
 from spanhouse_alerting.service import Alerting
-from spanhouse_alerting.silence import Silence
 from spanhouse_runtime.units import MINUTE_MS
 
 from spanhouse_monitors.agreement.conditions import DOWN_ALERT, alert_labels

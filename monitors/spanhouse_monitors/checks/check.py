@@ -5,7 +5,7 @@ from typing import Any, Literal
 
 import orjson
 import xxhash
-from spanhouse_alerting.alert import Labels
+from spanhouse_alerting.records.alert import Labels
 
 from spanhouse_monitors.checks.agent_keys import keys_for_agent
 from spanhouse_monitors.checks.definition import CheckType, Defaults, Definition

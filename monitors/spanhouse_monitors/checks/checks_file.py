@@ -4,7 +4,7 @@ from functools import cached_property
 from typing import Annotated, Any, Self
 
 from pydantic import AfterValidator, Field, field_validator, model_validator
-from spanhouse_alerting.alerting_file import TenantName
+from spanhouse_alerting.configuration.alerting_file import TenantName
 from spanhouse_runtime.config_file import Keys, reject
 from spanhouse_storage.tenant import DEFAULT_TENANT
 

@@ -7,7 +7,7 @@ from typing import Literal
 from spanhouse_alerting.analysis.sizing import Method
 from spanhouse_alerting.host_metrics import Source, sources_of
 from spanhouse_runtime.type_aliases import literals
-from spanhouse_storage.conventions import DB_POOL
+from spanhouse_storage.semantics.conventions import DB_POOL
 
 from spanhouse_monitors.fleet.snapshot import CPU, DISK, MEMORY
 from spanhouse_monitors.insights.answers import Unit

@@ -5,8 +5,8 @@ from dataclasses import dataclass
 from urllib.parse import urlencode
 
 from anyio import to_thread
-from spanhouse_alerting.alert import Labels, Resolution
 from spanhouse_alerting.external_alerts import ExternalAlert
+from spanhouse_alerting.records.alert import Labels, Resolution
 from spanhouse_query.interface.metric_sources import AGENT_JOB
 from spanhouse_query.interface.tenant_data import Reader
 from spanhouse_runtime.units import MINUTE_MS

@@ -8,7 +8,7 @@ from anyio import to_thread
 from spanhouse_alerting.delivery.exchange import run_exchange
 from spanhouse_alerting.delivery.http import request
 from spanhouse_alerting.files.connections import HttpConfig
-from spanhouse_alerting.notification import Attempt
+from spanhouse_alerting.records.notification import Attempt
 from spanhouse_runtime.units import unix_milliseconds
 
 from spanhouse_monitors.upstream.ledger import Ledger

@@ -7,7 +7,7 @@ from typing import Annotated
 from pydantic import AfterValidator, Field
 from spanhouse_access.roles import Action
 from spanhouse_alerting.notifier.destinations import last_attempts
-from spanhouse_alerting.report import Report, ReportSchedule, Weekday
+from spanhouse_alerting.records.report import Report, ReportSchedule, Weekday
 from spanhouse_query.interface.endpoints import (
     Answer,
     Endpoint,

@@ -4,8 +4,8 @@ from dataclasses import dataclass, replace
 
 from spanhouse_alerting.commits.journal import LeaseLost
 from spanhouse_alerting.notices import create_alert, create_notice, resolve
-from spanhouse_alerting.notification import Change, Notification
-from spanhouse_alerting.report import Report, ReportSchedule
+from spanhouse_alerting.records.notification import Change, Notification
+from spanhouse_alerting.records.report import Report, ReportSchedule
 from spanhouse_alerting.service import Alerting
 from spanhouse_runtime.periodic import Job
 from spanhouse_runtime.units import DAY_MS

@@ -8,12 +8,12 @@ from dataclasses import dataclass
 from typing import NamedTuple
 from urllib.parse import quote, urlencode
 
-from spanhouse_alerting.alert import SEVERITIES
 from spanhouse_alerting.analysis.slo import Slo, read_totals
 from spanhouse_alerting.evaluation.promql import QUERY_ERRORS
 from spanhouse_alerting.evaluation.status import GroupStatus
 from spanhouse_alerting.incidents.incident import Incident
-from spanhouse_alerting.report import EntryState, ReportEntry, ReportSection
+from spanhouse_alerting.records.alert import SEVERITIES
+from spanhouse_alerting.records.report import EntryState, ReportEntry, ReportSection
 from spanhouse_alerting.service import Alerting
 from spanhouse_query.interface.services import (
     FAILING_RATIO,

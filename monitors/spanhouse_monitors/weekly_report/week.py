@@ -4,7 +4,7 @@ from dataclasses import dataclass, replace
 from datetime import date, datetime, time, timedelta
 from zoneinfo import ZoneInfo
 
-from spanhouse_alerting.report import ReportSchedule, Weekday
+from spanhouse_alerting.records.report import ReportSchedule, Weekday
 from spanhouse_runtime.type_aliases import literals
 from spanhouse_runtime.units import MILLISECOND_NS, MINUTE_MS
 

@@ -26,7 +26,7 @@ from spanhouse_query.metrics.series.annotations import add_info
 from spanhouse_query.metrics.series.limits import Budget
 from spanhouse_query.metrics.series.prometheus_names import label_name
 from spanhouse_query.metrics.series.resource_labels import accepts_all
-from spanhouse_query.metrics.series.source import WindowQuery
+from spanhouse_query.metrics.series.window_query import WindowQuery
 from spanhouse_query.metrics.unusual.gauge import HAS_NO_SAMPLES, UNUSUAL_GAUGE, UnusualGauge, hide_usual
 from spanhouse_query.store_access.time_range import TimeRange
 

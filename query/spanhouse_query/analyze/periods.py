@@ -8,8 +8,8 @@ from typing import NamedTuple
 from anyio import to_thread
 from spanhouse_runtime.units import DAY_NS, HOUR_NS, MINUTE_NS
 from spanhouse_storage import QueryTooLarge
-from spanhouse_storage.engine import Settings
-from spanhouse_storage.span_columns import START_NS
+from spanhouse_storage.engine.interface import Settings
+from spanhouse_storage.semantics.span_columns import START_NS
 
 from spanhouse_query.analyze.models import AnalyzeParameters
 from spanhouse_query.analyze.names import COUNTS, Measure, Name

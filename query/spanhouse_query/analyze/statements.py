@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from spanhouse_storage.span_columns import HAS_FAILED, IS_ERROR, KEY_TIME, START_NS
+from spanhouse_storage.semantics.span_columns import HAS_FAILED, IS_ERROR, KEY_TIME, START_NS
 
 from spanhouse_query.analyze.names import Measure, Name
 from spanhouse_query.filters import LOG, SPAN, Subject

@@ -4,8 +4,8 @@ from collections.abc import Sequence
 from itertools import chain
 
 from spanhouse_runtime.units import SECOND_NS
-from spanhouse_storage.conventions import DB_COLLECTION, SERVER_ADDRESS, SERVER_SERVICE
-from spanhouse_storage.span_columns import IS_ERROR, STATEMENT_TAGS, is_bookkeeping
+from spanhouse_storage.semantics.conventions import DB_COLLECTION, SERVER_ADDRESS, SERVER_SERVICE
+from spanhouse_storage.semantics.span_columns import IS_ERROR, STATEMENT_TAGS, is_bookkeeping
 
 from spanhouse_query.filters.span_filter import MAX_DURATION
 from spanhouse_query.filters.values import Bindings

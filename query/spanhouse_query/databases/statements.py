@@ -5,7 +5,7 @@ from typing import Any, Literal
 
 from pydantic import BaseModel, Field
 from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
-from spanhouse_storage.engine import Settings
+from spanhouse_storage.engine.interface import Settings
 
 from spanhouse_query.databases.calls import no_calls, read_calls
 from spanhouse_query.databases.sample import select_periods

@@ -4,8 +4,8 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
-from spanhouse_storage.conventions import DB_COLLECTION, SERVER_ADDRESS
-from spanhouse_storage.span_columns import STATEMENT_TAGS
+from spanhouse_storage.semantics.conventions import DB_COLLECTION, SERVER_ADDRESS
+from spanhouse_storage.semantics.span_columns import STATEMENT_TAGS
 
 from spanhouse_query.databases.statement_query import DATABASE_KEYS
 from spanhouse_query.filters.formatting import format_name, format_value

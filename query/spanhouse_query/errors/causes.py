@@ -5,7 +5,7 @@ from typing import Any
 
 from pydantic import BaseModel
 from spanhouse_runtime.units import MINUTE_NS
-from spanhouse_storage.span_columns import IS_ERROR
+from spanhouse_storage.semantics.span_columns import IS_ERROR
 
 from spanhouse_query.errors.exceptions import GROUP_ID, read_groups
 from spanhouse_query.http_api.endpoint import RequestContext

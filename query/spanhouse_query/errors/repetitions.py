@@ -6,7 +6,7 @@ The innermost span counts, so that retries and siblings count separately. An exc
 record with its ids.
 """
 
-from spanhouse_storage.span_columns import START_NS
+from spanhouse_storage.semantics.span_columns import START_NS
 
 from spanhouse_query.errors.logged_exceptions import IS_LOGGED_EXCEPTION
 from spanhouse_query.filters.log_filter import LOGS_IN_RANGE

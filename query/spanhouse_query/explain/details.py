@@ -17,8 +17,8 @@ from typing import Any
 
 import numpy as np
 from spanhouse_calls.groups import Integers
-from spanhouse_storage.conventions import SERVER_ADDRESS, SERVER_PORT
-from spanhouse_storage.span_columns import first_attribute
+from spanhouse_storage.semantics.conventions import SERVER_ADDRESS, SERVER_PORT
+from spanhouse_storage.semantics.span_columns import first_attribute
 lazy from spanhouse_native import is_rejection, name_code
 
 from spanhouse_query.errors.reasons import reason_columns, write_reason

@@ -17,7 +17,7 @@ from typing import Any
 import numpy as np
 from anyio import to_thread
 from spanhouse_runtime.units import HOUR_NS, MINUTE_NS, SECOND_NS, ceil_div, round_up
-from spanhouse_storage.span_columns import HAS_FAILED
+from spanhouse_storage.semantics.span_columns import HAS_FAILED
 
 from spanhouse_query.explain.budget import Budget
 from spanhouse_query.explain.change_points import Split, find_split, refine_split

@@ -5,7 +5,7 @@ from dataclasses import replace
 from typing import Any
 
 from spanhouse_runtime.units import SECOND_NS, humanize_duration
-from spanhouse_storage.span_columns import START_NS
+from spanhouse_storage.semantics.span_columns import START_NS
 
 from spanhouse_query.explain.answer import Evidence
 from spanhouse_query.explain.details import CALL_COLUMNS, quote_statement

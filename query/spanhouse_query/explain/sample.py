@@ -9,9 +9,9 @@ from numpy.typing import NDArray
 from spanhouse_calls.groups import group_rows
 from spanhouse_calls.spans import DATABASE, EXTERNAL, SERVICE, Kind
 from spanhouse_storage.columns import Columns, Flags, Names, Table, columns_of
-from spanhouse_storage.conventions import HTTP_STATUS, RPC_STATUS
-from spanhouse_storage.engine import Settings
-from spanhouse_storage.span_columns import HAS_GRAPHQL_FAILURE, IS_ERROR, IS_NESTED_SERVER, START_NS
+from spanhouse_storage.engine.interface import Settings
+from spanhouse_storage.semantics.conventions import HTTP_STATUS, RPC_STATUS
+from spanhouse_storage.semantics.span_columns import HAS_GRAPHQL_FAILURE, IS_ERROR, IS_NESTED_SERVER, START_NS
 lazy from spanhouse_native import name_code
 
 from spanhouse_query.explain.question import Question

@@ -6,7 +6,7 @@ from typing import Literal
 
 import numpy as np
 from spanhouse_calls.groups import Integers
-from spanhouse_storage.conventions import FLAG_VARIANT
+from spanhouse_storage.semantics.conventions import FLAG_VARIANT
 
 from spanhouse_query.explain.answer import Trigger
 from spanhouse_query.explain.attributes import CLIENT_KEYS, RESPONSE_KEYS

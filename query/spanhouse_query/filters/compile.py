@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 from dataclasses import field as dataclass_field
 from typing import Any
 
-from spanhouse_storage.span_columns import HAS_FAILED, IS_ERROR
+from spanhouse_storage.semantics.span_columns import HAS_FAILED, IS_ERROR
 
 from spanhouse_query.filters.ast import (
     IS_REQUEST,

@@ -6,7 +6,7 @@ from functools import partial
 from itertools import compress, islice, pairwise
 
 from spanhouse_storage import QueryCancelled, QueryTimeout, StoreError, StoreUnavailable
-from spanhouse_storage.conventions import URL_PATH
+from spanhouse_storage.semantics.conventions import URL_PATH
 
 from spanhouse_query.filter_error import FilterError
 from spanhouse_query.filters.ast import (

@@ -2,7 +2,7 @@
 
 from typing import Literal
 
-from spanhouse_storage.span_columns import IS_ERROR
+from spanhouse_storage.semantics.span_columns import IS_ERROR
 
 type FieldName = Literal[
     "service",

@@ -1,6 +1,6 @@
 """SQL conditions on a span that depend on other spans of its trace, such as its parent."""
 
-from spanhouse_storage.span_columns import START_NS
+from spanhouse_storage.semantics.span_columns import START_NS
 
 from spanhouse_query.filters.ast import Relative
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE

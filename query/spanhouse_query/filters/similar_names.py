@@ -4,7 +4,7 @@ import re
 from collections.abc import Sequence
 from difflib import get_close_matches
 
-from spanhouse_storage import conventions
+from spanhouse_storage.semantics import conventions
 
 from spanhouse_query.filters.log_keys import ID_KEYS, STACK_KEYS
 

@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from typing import Any, Literal
 
 from spanhouse_runtime.units import DAY_NS, HOUR_NS
-from spanhouse_storage.span_columns import ID_PLACEHOLDER, IS_ERROR, LONGEST_DURATION, START_NS
+from spanhouse_storage.semantics.span_columns import ID_PLACEHOLDER, IS_ERROR, LONGEST_DURATION, START_NS
 
 from spanhouse_query.filters.ast import Node, depends_on_others
 from spanhouse_query.filters.condition import node_condition, report_readings

@@ -12,7 +12,7 @@ from dataclasses import replace
 from spanhouse_runtime.priority import Priority
 from spanhouse_runtime.units import DAY_NS, HOUR_S, MINUTE_NS, MINUTE_S, SECOND_NS
 from spanhouse_storage import QueryPool, QueryTimeout, QueryTooLarge, Store
-from spanhouse_storage.expiry import expiry_time
+from spanhouse_storage.retention.expiry import expiry_time
 from spanhouse_storage.table_watch import TableWatch
 
 from spanhouse_query.config import QueryConfig

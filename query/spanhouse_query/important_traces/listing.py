@@ -4,7 +4,7 @@ from collections import defaultdict
 
 from pydantic import BaseModel, Field
 from spanhouse_runtime.type_aliases import literals
-from spanhouse_storage.span_columns import IS_ERROR, START_NS
+from spanhouse_storage.semantics.span_columns import IS_ERROR, START_NS
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters

@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
 from spanhouse_runtime.units import HOUR_NS
-from spanhouse_storage.span_columns import HAS_FAILED
+from spanhouse_storage.semantics.span_columns import HAS_FAILED
 
 from spanhouse_query.errors.exceptions import read_groups
 from spanhouse_query.http_api.endpoint import RequestContext

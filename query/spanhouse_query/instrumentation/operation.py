@@ -4,7 +4,7 @@ import re
 from collections.abc import Mapping
 from typing import Literal, NamedTuple
 
-from spanhouse_storage.conventions import (
+from spanhouse_storage.semantics.conventions import (
     DB_QUERY,
     DB_SYSTEM,
     HTTP_METHOD,

@@ -13,7 +13,7 @@ from typing import NamedTuple
 import orjson
 from anyio import to_thread
 from spanhouse_runtime.units import MILLISECOND_NS
-from spanhouse_storage.span_columns import START_NS
+from spanhouse_storage.semantics.span_columns import START_NS
 
 from spanhouse_query.instrumentation.findings import Occurrence
 from spanhouse_query.instrumentation.operation import OPERATION_SQL, Operation, parse_operation

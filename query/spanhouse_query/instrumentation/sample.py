@@ -8,7 +8,7 @@ from typing import NamedTuple
 import orjson
 from anyio import to_thread
 from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
-from spanhouse_storage.span_columns import ENVIRONMENT_SQL, IS_ERROR
+from spanhouse_storage.semantics.span_columns import ENVIRONMENT_SQL, IS_ERROR
 
 from spanhouse_query.instrumentation.operation import OPERATION_SQL, Operation, parse_operation
 from spanhouse_query.store_access.check_spans import AGENT_SERVICE

@@ -14,7 +14,7 @@ from spanhouse_runtime.units import SECOND_NS
 from spanhouse_storage import SchemaError, StoreError, check_schema
 from spanhouse_storage.cluster.health import find_shard_error
 from spanhouse_storage.errors import PartUnreadable
-from spanhouse_storage.retention import RESTORED_DATA_STAYS
+from spanhouse_storage.retention.periods import RESTORED_DATA_STAYS
 from spanhouse_storage.tenant import OWN_TENANT
 from spanhouse_storage.usage import read_partitions, summarize_usage
 from spanhouse_storage.versions import warning_for_version

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from pydantic import Field
-from spanhouse_storage.service_names import UNKNOWN_SERVICE
+from spanhouse_storage.semantics.service_names import UNKNOWN_SERVICE
 
 from spanhouse_query.filters.log_filter import LOGS_IN_RANGE
 from spanhouse_query.http_api.answers import Answer, Time

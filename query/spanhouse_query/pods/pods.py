@@ -7,7 +7,7 @@ from typing import Any, Literal, NamedTuple
 from anyio import to_thread
 from pydantic import Field
 from spanhouse_runtime.units import HOUR_NS, MILLISECOND_NS, MINUTE_MS
-from spanhouse_storage.service_names import needs_namespace_sql, service_sql
+from spanhouse_storage.semantics.service_names import needs_namespace_sql, service_sql
 
 from spanhouse_query.http_api.answers import Answer, Time
 from spanhouse_query.metrics.refusals import note_refusals

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 import numpy as np
-from spanhouse_storage.conventions import ENVIRONMENT
+from spanhouse_storage.semantics.conventions import ENVIRONMENT
 
 from spanhouse_query.filters.formatting import format_value
 from spanhouse_query.http_api.endpoint import RequestContext

@@ -6,7 +6,7 @@ from collections.abc import Collection
 from functools import partial
 
 from spanhouse_calls.qualified_names import GUESSED_MARK, OTHER_KEY_MARK
-from spanhouse_storage.conventions import DESTINATION
+from spanhouse_storage.semantics.conventions import DESTINATION
 
 _NAME_KEYS = (*DESTINATION, "messaging.destination.template")
 _NAMED_BY_SERVICE = re.compile(r"\(queue of (.+)\)")

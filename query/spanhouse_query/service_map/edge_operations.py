@@ -2,7 +2,7 @@
 
 from pydantic import BaseModel, Field
 from spanhouse_calls.spans import Trait
-from spanhouse_storage.span_columns import has_failed
+from spanhouse_storage.semantics.span_columns import has_failed
 
 from spanhouse_query.filters.related_spans import has_relative
 from spanhouse_query.filters.span_filter import MAX_DURATION, SpanFilter, has_sampled_spans, keep_on_shards

@@ -14,7 +14,7 @@ from spanhouse_calls.edges import EDGE
 from spanhouse_calls.parts import TraceShare
 from spanhouse_runtime.concurrently import run_both
 from spanhouse_runtime.units import ceil_div
-from spanhouse_storage.span_columns import ENVIRONMENT_SQL, HAS_FAILED
+from spanhouse_storage.semantics.span_columns import ENVIRONMENT_SQL, HAS_FAILED
 
 from spanhouse_query.filters.related_spans import spans_with
 from spanhouse_query.filters.span_filter import (

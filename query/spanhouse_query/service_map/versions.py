@@ -5,7 +5,7 @@ from typing import Literal
 
 from pydantic import BaseModel, Field
 from spanhouse_runtime.units import HOUR_NS
-from spanhouse_storage.span_columns import ENVIRONMENT_SQL
+from spanhouse_storage.semantics.span_columns import ENVIRONMENT_SQL
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.service_map.answer import Edge

@@ -15,7 +15,7 @@ from anyio import to_thread
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, WithJsonSchema
 from spanhouse_runtime.concurrently import run_both
 from spanhouse_runtime.units import HOUR_NS, MINUTE_NS, SECOND_NS
-from spanhouse_storage.span_columns import HAS_FAILED
+from spanhouse_storage.semantics.span_columns import HAS_FAILED
 
 from spanhouse_query.filters import parse_names
 from spanhouse_query.filters.ast import Attribute

@@ -6,7 +6,7 @@ from typing import Any, Literal
 
 from pydantic import Field
 from spanhouse_runtime.units import SECOND_NS
-from spanhouse_storage.span_columns import ID_PLACEHOLDER, OTHER_NAMES
+from spanhouse_storage.semantics.span_columns import ID_PLACEHOLDER, OTHER_NAMES
 
 from spanhouse_query.filters.operation_names import compare_operation, counts_once
 from spanhouse_query.filters.span_filter import SpanFilter, SpanKind, build_span_filter

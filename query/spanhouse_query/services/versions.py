@@ -1,7 +1,7 @@
 """Endpoint for the requests, errors and latency of each version of a service. Rollups lack versions: it reads spans."""
 
 from pydantic import BaseModel, Field
-from spanhouse_storage.span_columns import HAS_FAILED
+from spanhouse_storage.semantics.span_columns import HAS_FAILED
 
 from spanhouse_query.filters.ast import Attribute
 from spanhouse_query.filters.span_filter import (

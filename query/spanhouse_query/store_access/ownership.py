@@ -5,9 +5,9 @@ from dataclasses import dataclass
 from difflib import get_close_matches
 
 from spanhouse_runtime.units import DAY_NS, HOUR_NS, MILLISECOND_NS, MINUTE_NS
-from spanhouse_storage.conventions import ENVIRONMENT, first_value
-from spanhouse_storage.service_names import needs_namespace_sql
-from spanhouse_storage.span_columns import ENVIRONMENT_SQL as ENVIRONMENT_SQL
+from spanhouse_storage.semantics.conventions import ENVIRONMENT, first_value
+from spanhouse_storage.semantics.service_names import needs_namespace_sql
+from spanhouse_storage.semantics.span_columns import ENVIRONMENT_SQL as ENVIRONMENT_SQL
 
 from spanhouse_query.store_access.reader import FilterHint, Reader
 

@@ -13,7 +13,7 @@ from spanhouse_runtime.type_aliases import literals
 from spanhouse_runtime.units import MILLISECOND_NS, SECOND_NS
 from spanhouse_storage import QueryPool, Retention, Store
 from spanhouse_storage.cluster.layout import MAX_REPLICA_DELAY
-from spanhouse_storage.engine import Settings
+from spanhouse_storage.engine.interface import Settings
 
 from spanhouse_query.store_access.damage import DamagedData, summarize_damage
 from spanhouse_query.store_access.expiry import DataKind, describe_expiry, expiry_by_age

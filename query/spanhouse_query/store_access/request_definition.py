@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from spanhouse_calls.nested_operations import IS_UNDECIDED
-from spanhouse_storage.span_columns import IS_TIMED
+from spanhouse_storage.semantics.span_columns import IS_TIMED
 
 from spanhouse_query.store_access.ownership import IN_ENVIRONMENT
 from spanhouse_query.store_access.roles import NEVER, ByEnvironment, Roles

@@ -30,7 +30,7 @@ from typing import Any
 from spanhouse_calls.nested_operations import IS_UNDECIDED, undecided_operations_sql
 from spanhouse_calls.unmarked_streams import MAY_BE_STREAM, unmarked_streams_sql
 from spanhouse_runtime.units import DAY_NS, MINUTE_NS, SECOND_NS
-from spanhouse_storage.span_columns import ID_PLACEHOLDER, OTHER_NAMES
+from spanhouse_storage.semantics.span_columns import ID_PLACEHOLDER, OTHER_NAMES
 
 from spanhouse_query.store_access.reader import SMALL_READ, Reader
 from spanhouse_query.store_access.time_range import MAX_STORED_TIME, TimeRange

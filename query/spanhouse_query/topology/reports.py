@@ -14,8 +14,9 @@ from spanhouse_query.metrics.clickhouse.source import StoredMetrics
 from spanhouse_query.metrics.series.labels import Labels, identity
 from spanhouse_query.metrics.series.resource_labels import with_labels
 from spanhouse_query.metrics.series.selector import Selector
-from spanhouse_query.metrics.series.source import Series, WindowQuery
+from spanhouse_query.metrics.series.source import Series
 from spanhouse_query.metrics.series.steps import Steps
+from spanhouse_query.metrics.series.window_query import WindowQuery
 from spanhouse_query.service_map.answer import Place
 from spanhouse_query.service_map.edges import align_window
 from spanhouse_query.service_map.topology import topology as from_spans

@@ -8,7 +8,7 @@ from typing import NamedTuple
 import orjson
 from anyio import to_thread
 from spanhouse_calls.qualified_names import without_qualifier
-from spanhouse_storage.conventions import (
+from spanhouse_storage.semantics.conventions import (
     DB_COLLECTION,
     HTTP_STATUS,
     RPC_STATUS,
@@ -18,7 +18,7 @@ from spanhouse_storage.conventions import (
     URL_PATH,
     first_value,
 )
-from spanhouse_storage.span_columns import START_NS, first_attribute
+from spanhouse_storage.semantics.span_columns import START_NS, first_attribute
 
 from spanhouse_query.filters.literals import KINDS
 from spanhouse_query.filters.values import Bindings

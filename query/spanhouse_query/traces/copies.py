@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from spanhouse_runtime.units import HOUR_NS
-from spanhouse_storage.span_columns import START_NS
+from spanhouse_storage.semantics.span_columns import START_NS
 
 from spanhouse_query.filters.span_filter import MAX_DURATION
 from spanhouse_query.store_access.reader import Reader

@@ -6,8 +6,8 @@ Spans are stored as they were sent, so queries read both. The native module name
 import re
 from collections.abc import Mapping
 
-from spanhouse_storage.conventions import DB_NAMESPACE, DB_SYSTEM, SERVER_SERVICE, first_value
-from spanhouse_storage.span_columns import STATEMENT_TAGS, first_attribute
+from spanhouse_storage.semantics.conventions import DB_NAMESPACE, DB_SYSTEM, SERVER_SERVICE, first_value
+from spanhouse_storage.semantics.span_columns import STATEMENT_TAGS, first_attribute
 
 TYPE_TAG = "db.type"
 NAMESPACE_KEYS = (*DB_NAMESPACE, "cassandra.keyspace", "db.instance")

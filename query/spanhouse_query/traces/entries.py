@@ -6,7 +6,7 @@ from typing import Any
 
 from pydantic import BaseModel, Field
 from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
-from spanhouse_storage.span_columns import KEY_INTERVAL, KEY_TIME, REQUEST_NAME, START_NS
+from spanhouse_storage.semantics.span_columns import KEY_INTERVAL, KEY_TIME, REQUEST_NAME, START_NS
 
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.traces.attribute_sample import MAX_VALUE_LENGTH

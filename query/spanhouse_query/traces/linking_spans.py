@@ -2,7 +2,7 @@
 
 from pydantic import BaseModel, Field
 from spanhouse_runtime.units import MINUTE_NS
-from spanhouse_storage.span_columns import IS_ERROR
+from spanhouse_storage.semantics.span_columns import IS_ERROR
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Duration, Parameters, TraceIdPrefix

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from pydantic import Field
-from spanhouse_storage.span_columns import START_NS
+from spanhouse_storage.semantics.span_columns import START_NS
 
 from spanhouse_query.filters import ast
 from spanhouse_query.filters.nested_values import shown_value

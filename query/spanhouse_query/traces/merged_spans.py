@@ -6,7 +6,7 @@ from functools import partial
 from operator import attrgetter
 
 from anyio import to_thread
-from spanhouse_storage.span_columns import IMPLIED_FAILURE
+from spanhouse_storage.semantics.span_columns import IMPLIED_FAILURE
 
 from spanhouse_query.filters.literals import KINDS
 from spanhouse_query.http_api.endpoint import RequestContext

@@ -7,8 +7,8 @@ its own dialect, and keeps lists of different lengths apart.
 import re
 from dataclasses import dataclass
 
-from spanhouse_storage.conventions import DB_QUERY
-from spanhouse_storage.span_columns import STATEMENT_TAGS
+from spanhouse_storage.semantics.conventions import DB_QUERY
+from spanhouse_storage.semantics.span_columns import STATEMENT_TAGS
 
 from spanhouse_query.filters.values import Bindings
 

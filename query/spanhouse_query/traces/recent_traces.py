@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from spanhouse_runtime.units import MINUTE_NS
-from spanhouse_storage.span_columns import KEY_INTERVAL, KEY_TIME
+from spanhouse_storage.semantics.span_columns import KEY_INTERVAL, KEY_TIME
 
 from spanhouse_query.filters.exception_events import limit_events_to_window
 from spanhouse_query.filters.span_filter import SpanFilter

@@ -6,7 +6,7 @@ from itertools import accumulate
 from typing import Any, NamedTuple
 
 from spanhouse_runtime.units import DAY_NS, HOUR_NS, MILLISECOND_NS, MINUTE_NS, SECOND_NS, ceil_div
-from spanhouse_storage.span_columns import KEY_INTERVAL, KEY_TIME
+from spanhouse_storage.semantics.span_columns import KEY_INTERVAL, KEY_TIME
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.services.rollups import select_red_source

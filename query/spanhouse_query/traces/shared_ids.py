@@ -11,7 +11,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from spanhouse_storage.shared_spans import SERVER_ID_PREFIX, derive_server_id
+from spanhouse_storage.semantics.shared_spans import SERVER_ID_PREFIX, derive_server_id
 
 _PREFIX = SERVER_ID_PREFIX.hex()
 _MAX_SPANS_PER_ID = 32

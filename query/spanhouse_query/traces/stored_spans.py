@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 import orjson
 from anyio import to_thread
-from spanhouse_storage.span_columns import IMPLAUSIBLE_TIME, IMPLIED_FAILURE
+from spanhouse_storage.semantics.span_columns import IMPLAUSIBLE_TIME, IMPLIED_FAILURE
 
 from spanhouse_query.filters.literals import KINDS, STATUSES
 from spanhouse_query.http_api.endpoint import RequestContext

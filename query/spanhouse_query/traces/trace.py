@@ -5,7 +5,7 @@ from typing import Any, Literal
 
 import orjson
 from pydantic import Field
-from spanhouse_storage.span_columns import IS_ERROR
+from spanhouse_storage.semantics.span_columns import IS_ERROR
 from starlette.responses import Response
 
 from spanhouse_query.http_api.endpoint import RequestContext

@@ -14,7 +14,7 @@ from spanhouse_cli.flags import CommandGroup, GroupedCommand
 from spanhouse_cli.output import echo_line, format_age, format_json, format_table, format_time
 
 if TYPE_CHECKING:
-    from spanhouse_alerting.check import FileContents
+    from spanhouse_alerting.configuration.check import FileContents
 
 _FILES = click.argument("files", metavar="FILE...", nargs=-1, required=True, type=click.Path(path_type=Path))
 
@@ -146,7 +146,7 @@ def analyse(api: Api, look_ahead: str | None, analysis: str) -> None:
 
 def _read_files(paths: Sequence[Path], tenant: str) -> tuple[FileContents, list[str]]:
     """Return the contents of the valid files, and the errors of the others."""
-    from spanhouse_alerting.check import FileContents
+    from spanhouse_alerting.configuration.check import FileContents
     from spanhouse_runtime.config_file import InvalidFile
 
     contents, errors = FileContents(), []

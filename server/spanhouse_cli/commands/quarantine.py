@@ -239,7 +239,7 @@ def _format_content(entry: QuarantineEntry) -> Iterator[str]:
     from spanhouse_collector.signals import SIGNALS
     from spanhouse_collector.transports.otlp_json import request_to_json
     from spanhouse_collector.validation.splitting import split_request
-    from spanhouse_storage.frame import DamagedRange
+    from spanhouse_storage.ingest.frame import DamagedRange
 
     signal = SIGNALS[entry.signal]
     for part, body in entry.parts():

@@ -5,7 +5,7 @@ from urllib.parse import urlsplit
 from spanhouse_runtime.loopback import is_loopback
 from spanhouse_runtime.units import DAY_S, format_duration_s
 from spanhouse_storage.config import Retention
-from spanhouse_storage.retention import RESTORED_DATA_STAYS
+from spanhouse_storage.retention.periods import RESTORED_DATA_STAYS
 
 from spanhouse_server.compliance.models import Result
 from spanhouse_server.configuration.settings import Settings

@@ -14,7 +14,7 @@ from spanhouse_runtime.units import unix_milliseconds
 from spanhouse_storage import DataDirectory, Store, StoreError, open_store
 from spanhouse_storage.backup.archive import BackupError, open_archive
 from spanhouse_storage.backup.restoration import find_oldest_rows, is_restored, require_empty, restoring
-from spanhouse_storage.retention import RESTORED_DATA_STAYS
+from spanhouse_storage.retention.periods import RESTORED_DATA_STAYS
 
 from spanhouse_server.component_config import store_config
 from spanhouse_server.configuration.settings import Settings

@@ -13,7 +13,7 @@ from spanhouse_collector.privacy.mistakes import describe_mistake
 from spanhouse_collector.privacy.rewriting import Rewriter
 from spanhouse_collector.privacy.scrubbing import scrub_text
 from spanhouse_query.http_api.answers import Answer
-from spanhouse_storage.service_names import find_service
+from spanhouse_storage.semantics.service_names import find_service
 
 from spanhouse_server.privacy.preview import excerpt
 from spanhouse_server.privacy.sample import Item, Place

@@ -4,7 +4,7 @@ import shutil
 from contextlib import suppress
 
 import pytest
-from spanhouse_storage.spare_space import SPARE_BYTES
+from spanhouse_storage.engine.spare_space import SPARE_BYTES
 
 from tests.access.installation import PASSWORD
 from tests.access.server.installation import Installation, running_installation

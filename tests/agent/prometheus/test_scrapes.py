@@ -16,7 +16,7 @@ from spanhouse_agent.command.scrape_targets import read_targets
 from spanhouse_agent.prometheus.samples import SampleReader
 from spanhouse_agent.prometheus.scraper import TargetScraper
 from spanhouse_collector.transports.remote_write.families import is_counter
-from spanhouse_storage.metric_units import REMOTE_WRITE
+from spanhouse_storage.semantics.metric_units import REMOTE_WRITE
 
 from tests.agent.checks.servers import has_ipv6, replying, serving
 from tests.agent.collector import attributes_of, decode_points

@@ -1,13 +1,13 @@
 """A tenant on a real store, whose analyses and rules run at the times that a test chooses."""
 
 from pydantic import TypeAdapter
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.analysis import RECORD_TYPES, Insight, run_analyses
 from spanhouse_alerting.analysis.base import DELAY, STEP
 from spanhouse_alerting.evaluation.evaluator import EvaluationOptions, RuleEvaluator
 from spanhouse_alerting.evaluation.promql import evaluate_expression
 from spanhouse_alerting.evaluation.recording import store_series
-from spanhouse_alerting.state import TenantState
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.state import TenantState
 from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_query.metrics.series import Steps
 

@@ -6,10 +6,10 @@ from dataclasses import dataclass
 from typing import ClassVar
 
 from spanhouse_alerting.commits import Journal
-from spanhouse_alerting.notification import Notification, NotificationPart
-from spanhouse_alerting.record import Record
+from spanhouse_alerting.records.notification import Notification, NotificationPart
+from spanhouse_alerting.records.record import Record
 from spanhouse_runtime.units import unix_milliseconds
-from spanhouse_storage.leases import TAKEOVER_SECONDS
+from spanhouse_storage.leases.lease import TAKEOVER_SECONDS
 
 from tests.support.replicas import Replica
 

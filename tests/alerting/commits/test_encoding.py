@@ -4,9 +4,9 @@ from types import MappingProxyType
 
 import numpy as np
 import pytest
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.commits.encoding import RecordDecoder, encode_record
-from spanhouse_alerting.notification import Attempt, Notification
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.notification import Attempt, Notification
 
 DECODER = RecordDecoder([Alert, Notification])
 ALERT = Alert(labels={"alertname": "Down"}, state="firing", active_at=1)

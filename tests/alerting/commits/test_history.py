@@ -1,5 +1,5 @@
 import pytest
-from spanhouse_alerting.record import PastVersion
+from spanhouse_alerting.records.record import PastVersion
 from spanhouse_runtime.units import unix_milliseconds
 
 from tests.alerting.commits.processes import TENANT, Item

@@ -1,9 +1,9 @@
 from dataclasses import replace
 
 import pytest
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.http_api.notifications import notification_answer
-from spanhouse_alerting.notification import MAX_ALERTS, Attempt, Change, Notification, NotificationPart
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.notification import MAX_ALERTS, Attempt, Change, Notification, NotificationPart
 from spanhouse_runtime.units import unix_milliseconds
 
 from tests.alerting.commits.processes import TENANT

@@ -11,11 +11,11 @@ from email.message import Message
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import anyio
-from spanhouse_alerting.alert import Alert
-from spanhouse_alerting.notification import Notification
 from spanhouse_alerting.notifier.destinations import Destinations
 from spanhouse_alerting.notifier.sending import deliver
 from spanhouse_alerting.receivers.receiver import GlobalSettings, Receiver
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.notification import Notification
 from spanhouse_alerting.templates import NotificationTemplates
 from spanhouse_runtime.config_file import parse_document
 

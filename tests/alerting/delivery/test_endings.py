@@ -4,7 +4,7 @@ import logging
 from dataclasses import replace
 
 import pytest
-from spanhouse_alerting.alert import ENDINGS, Resolution
+from spanhouse_alerting.records.alert import ENDINGS, Resolution
 from spanhouse_alerting.templates import notification_data
 from spanhouse_runtime.type_aliases import literals
 

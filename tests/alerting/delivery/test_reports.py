@@ -3,7 +3,7 @@ import re
 from dataclasses import replace
 
 import pytest
-from spanhouse_alerting.report import Report, ReportEntry, ReportSection
+from spanhouse_alerting.records.report import Report, ReportEntry, ReportSection
 
 from tests.alerting.delivery.mail_server import serve
 from tests.alerting.delivery.recipients import EXTERNAL_URL, alert, attempt_delivery, destinations, notification, send

@@ -3,11 +3,11 @@ from dataclasses import replace
 
 import anyio
 import pytest
-from spanhouse_alerting.notification import Attempt, Change, Notification
 from spanhouse_alerting.notifier.destinations import Destinations
 from spanhouse_alerting.notifier.schedule import LONG_QUEUE, MAX_PARALLEL, SLOW_AFTER, Schedule, next_attempt_at
 from spanhouse_alerting.notifier.sending import make_attempt, record_attempts, time_limit
-from spanhouse_alerting.state import TenantState
+from spanhouse_alerting.records.notification import Attempt, Change, Notification
+from spanhouse_alerting.records.state import TenantState
 
 from tests.alerting.delivery.recipients import NOW, TEMPLATES, alert, attempt_delivery, destinations, notification
 

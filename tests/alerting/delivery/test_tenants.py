@@ -6,10 +6,10 @@ import json
 import re
 
 import pytest
-from spanhouse_alerting.configuration import Configuration
+from spanhouse_alerting.configuration.tenants import Configuration
 from spanhouse_alerting.notices import create_notice
+from spanhouse_alerting.records.state import TenantState
 from spanhouse_alerting.routing.dispatch import dispatch
-from spanhouse_alerting.state import TenantState
 from spanhouse_alerting.templates import notification_data
 
 from tests.alerting.delivery.recipients import NOW, TEMPLATES, alert, attempt_delivery, notification

@@ -4,8 +4,8 @@ import json
 
 import anyio
 import pytest
-from spanhouse_alerting.notification import ALL_RESOLVED, FIRST_NOTIFICATION, REPETITION
 from spanhouse_alerting.notifier.sending import find_thread, make_attempt, record_attempts
+from spanhouse_alerting.records.notification import ALL_RESOLVED, FIRST_NOTIFICATION, REPETITION
 from spanhouse_runtime.units import DAY_MS
 
 from tests.alerting.delivery.recipients import NOW, alert, destinations, notification

@@ -1,10 +1,10 @@
 """Rules on samples that a test stores. Times are minutes after START."""
 
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.evaluation.evaluator import EvaluationOptions, RuleEvaluator
 from spanhouse_alerting.evaluation.recording import store_series
 from spanhouse_alerting.files.rule_file import RuleGroup
-from spanhouse_alerting.state import TenantState
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.state import TenantState
 from spanhouse_query.http_api.tenant_queries import TenantQueries
 
 from tests.alerting.clock import NOON

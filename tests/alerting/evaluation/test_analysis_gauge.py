@@ -3,7 +3,7 @@
 import json
 
 import pytest
-from spanhouse_alerting.check import FileContents
+from spanhouse_alerting.configuration.check import FileContents
 from spanhouse_alerting.evaluation.promql import evaluate_expression
 from spanhouse_alerting.evaluation.replay import replay
 from spanhouse_alerting.rules.threshold import find_threshold

@@ -4,7 +4,7 @@ import math
 from collections import defaultdict
 
 import pytest
-from spanhouse_alerting.alert import Alert
+from spanhouse_alerting.records.alert import Alert
 from spanhouse_alerting.rules.levels import find_level
 
 from tests.alerting.evaluation.scenario import at, group

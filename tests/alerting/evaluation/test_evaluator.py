@@ -2,11 +2,11 @@ import math
 from dataclasses import replace
 
 import pytest
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.evaluation.promql import evaluate_expression
 from spanhouse_alerting.evaluation.replay import replay
 from spanhouse_alerting.evaluation.status import GroupStatus
-from spanhouse_alerting.state import TenantState
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.state import TenantState
 from spanhouse_query.metrics.promql import BadExpression
 from spanhouse_query.metrics.series import Steps
 

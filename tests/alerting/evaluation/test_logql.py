@@ -1,5 +1,5 @@
 import pytest
-from spanhouse_alerting.check import FileContents
+from spanhouse_alerting.configuration.check import FileContents
 from spanhouse_alerting.evaluation.expression import Expression
 from spanhouse_alerting.files.rule_file import check_expression
 from spanhouse_alerting.rules.threshold import Threshold, find_threshold

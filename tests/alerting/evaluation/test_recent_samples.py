@@ -11,7 +11,7 @@ from spanhouse_alerting.evaluation.promql import evaluate_expression
 from spanhouse_alerting.evaluation.rule_set import RuleSet
 from spanhouse_alerting.evaluation.shared_reads import SharedReader
 from spanhouse_query.metrics.series import Steps, identity
-from spanhouse_storage.write_counts import WRITE_COUNTS
+from spanhouse_storage.engine.write_counts import WRITE_COUNTS
 
 from tests.alerting.evaluation.scenario import MINUTE, Scenario, group
 from tests.support import clock, spans

@@ -7,7 +7,7 @@ from opentelemetry.proto.metrics.v1.metrics_pb2 import (
     HistogramDataPoint,
     Metric,
 )
-from spanhouse_alerting.alert import Alert
+from spanhouse_alerting.records.alert import Alert
 from spanhouse_alerting.rules import builtin_groups, request_metrics
 
 from tests.alerting.evaluation.scenario import Scenario, at

@@ -1,10 +1,10 @@
 """Alerts get the team and environment of their service, and those of 0.4.0 continue without them."""
 
 import pytest
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.commits.encoding import RecordDecoder, encode_record
 from spanhouse_alerting.evaluation import service_labels
 from spanhouse_alerting.files.simple_rule import SimpleRule
+from spanhouse_alerting.records.alert import Alert
 from spanhouse_alerting.rules import builtin_groups
 from spanhouse_storage.migrations.one_layout.alert_series import cover_series
 

@@ -4,8 +4,8 @@ import random
 from dataclasses import replace
 
 import pytest
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.evaluation.replay import replay
+from spanhouse_alerting.records.alert import Alert
 from spanhouse_alerting.rules import builtin_groups
 from spanhouse_alerting.rules.levels import find_level
 from spanhouse_alerting.rules.overrides import RuleOverride, apply_overrides

@@ -6,10 +6,10 @@ from dataclasses import dataclass
 import yaml
 from jsonschema import Draft202012Validator
 from prometheus_client import CollectorRegistry
-from spanhouse_alerting.alert import Alert
-from spanhouse_alerting.configuration import Configuration
+from spanhouse_alerting.configuration.tenants import Configuration
 from spanhouse_alerting.http_api.endpoints import ENDPOINTS
 from spanhouse_alerting.http_api.summary import AlertingSource
+from spanhouse_alerting.records.alert import Alert
 from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.service import Alerting
 from spanhouse_query import create_app

@@ -1,9 +1,9 @@
 from dataclasses import replace
 
-from spanhouse_alerting.alert import RESOLVED_RETENTION, Alert
 from spanhouse_alerting.evaluation.transitions import QUIET_PERIOD
 from spanhouse_alerting.external_alerts import ExternalAlert, merge_external_alerts
-from spanhouse_alerting.state import TenantState
+from spanhouse_alerting.records.alert import RESOLVED_RETENTION, Alert
+from spanhouse_alerting.records.state import TenantState
 
 SENT = ExternalAlert(labels={"alertname": "Down", "severity": "page"}, starts_at=1000, ends_at=9000, received_at=2000)
 

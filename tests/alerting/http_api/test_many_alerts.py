@@ -2,10 +2,10 @@ import asyncio
 import threading
 
 import pytest
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.external_alerts import ExternalAlert
-from spanhouse_alerting.matchers import Matcher
-from spanhouse_alerting.silence import Silence
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.matchers import Matcher
+from spanhouse_alerting.records.silence import Silence
 
 from tests.alerting.http_api.api import MINUTE
 from tests.support.loop_work import calls_per_callback

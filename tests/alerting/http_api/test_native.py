@@ -1,12 +1,12 @@
 from dataclasses import replace
 
 import pytest
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.analysis import Insight
 from spanhouse_alerting.incidents.incident import Candidate, Cause, Incident, NewEdge, NewVersion
-from spanhouse_alerting.matchers import Matcher
-from spanhouse_alerting.notification import Attempt, Notification
-from spanhouse_alerting.silence import Silence
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.matchers import Matcher
+from spanhouse_alerting.records.notification import Attempt, Notification
+from spanhouse_alerting.records.silence import Silence
 from spanhouse_query.web.stream import FreshnessCache
 from spanhouse_storage import StoreError
 

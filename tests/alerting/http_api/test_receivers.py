@@ -12,7 +12,7 @@ import pytest
 from prometheus_client import CollectorRegistry
 from spanhouse_agent.checks.targets import Targets as AgentTargets
 from spanhouse_alerting.commits.encoding import RecordDecoder
-from spanhouse_alerting.configuration import Configuration
+from spanhouse_alerting.configuration.tenants import Configuration
 from spanhouse_alerting.delivery import exchange
 from spanhouse_alerting.delivery.message import format_time
 from spanhouse_alerting.delivery.targets import ForbiddenTarget, Targets

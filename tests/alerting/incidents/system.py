@@ -5,14 +5,14 @@ from dataclasses import dataclass, field, replace
 from unittest import mock
 
 import anyio
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.incidents import examination
 from spanhouse_alerting.incidents.call_graph import CallGraph
 from spanhouse_alerting.incidents.correlation import GraphUpdate, correlate
 from spanhouse_alerting.incidents.graph_reading import GraphReader, Period
 from spanhouse_alerting.incidents.grouping import environments_of
 from spanhouse_alerting.incidents.incident import Incident
-from spanhouse_alerting.state import TenantState
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.state import TenantState
 from spanhouse_storage import StoreUnavailable
 
 from tests.alerting.clock import NOON

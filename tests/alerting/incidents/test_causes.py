@@ -2,10 +2,10 @@ import random
 from dataclasses import replace
 
 import pytest
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.incidents.call_graph import Reachability
 from spanhouse_alerting.incidents.correlation import GraphUpdate
 from spanhouse_alerting.incidents.incident import Candidate, Incident, NewEdge, NewVersion
+from spanhouse_alerting.records.alert import Alert
 from spanhouse_query.http_api.tenant_queries import TenantQueries
 
 from tests.alerting.incidents.system import DATABASE, MINUTE, NOW, SECOND, SHOP, System, Traffic, firing

@@ -4,10 +4,10 @@ from dataclasses import replace
 
 import anyio
 import pytest
-from spanhouse_alerting.acknowledgement import Acknowledgement, find_acknowledgement
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.incidents.correlation import GraphUpdate
 from spanhouse_alerting.incidents.graph_reading import read_plain_graph
+from spanhouse_alerting.records.acknowledgement import Acknowledgement, find_acknowledgement
+from spanhouse_alerting.records.alert import Alert
 
 from tests.alerting.incidents.system import DATABASE, HOUR, MINUTE, NOW, SECOND, Traffic, firing
 from tests.support.spans import CLIENT, MILLISECOND, SERVER, span

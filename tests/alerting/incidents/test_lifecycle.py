@@ -4,16 +4,16 @@ from types import SimpleNamespace
 from unittest import mock
 
 import pytest
-from spanhouse_alerting.acknowledgement import Acknowledgement, find_acknowledgement
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.commits.encoding import RecordDecoder
 from spanhouse_alerting.incidents import grouping
 from spanhouse_alerting.incidents.correlation import next_correlation
 from spanhouse_alerting.incidents.examination import Examination, Outcome, next_examination
 from spanhouse_alerting.incidents.incident import Incident, nodes_of
 from spanhouse_alerting.incidents.request import IncidentRequest
-from spanhouse_alerting.matchers import Matcher, matches
-from spanhouse_alerting.silence import Silence
+from spanhouse_alerting.records.acknowledgement import Acknowledgement, find_acknowledgement
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.matchers import Matcher, matches
+from spanhouse_alerting.records.silence import Silence
 from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_storage import StoreUnavailable
 

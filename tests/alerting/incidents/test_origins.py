@@ -4,13 +4,13 @@ import random
 from dataclasses import replace
 
 import pytest
-from spanhouse_alerting.acknowledgement import Acknowledgement, find_acknowledgement
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.incidents.call_graph import CallGraph, Harm, Reachability, Reason
 from spanhouse_alerting.incidents.correlation import GraphUpdate, correlate
 from spanhouse_alerting.incidents.incident import Incident
 from spanhouse_alerting.incidents.request import IncidentRequest
-from spanhouse_alerting.state import TenantState
+from spanhouse_alerting.records.acknowledgement import Acknowledgement, find_acknowledgement
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.state import TenantState
 
 from tests.alerting.incidents.system import HOUR, MINUTE, NOW, SECOND, System, Traffic, firing, resolved
 from tests.support.effort import IS_RELEASE

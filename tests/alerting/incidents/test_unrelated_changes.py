@@ -3,8 +3,8 @@
 from dataclasses import replace
 
 import pytest
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.incidents.request import IncidentRequest
+from spanhouse_alerting.records.alert import Alert
 
 from tests.alerting.incidents.system import DATABASE, MINUTE, NOW, SECOND, Traffic, firing, resolved
 

@@ -1,5 +1,6 @@
 import pytest
-from spanhouse_alerting.alert import Alert
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.state import TenantState
 from spanhouse_alerting.routing.alertmanager_file import (
     AlertmanagerFile,
     default_alertmanager_file,
@@ -7,7 +8,6 @@ from spanhouse_alerting.routing.alertmanager_file import (
 )
 from spanhouse_alerting.routing.reachability import unreachable_routes
 from spanhouse_alerting.routing.router import Router
-from spanhouse_alerting.state import TenantState
 from spanhouse_runtime.config_file import InvalidFile
 
 from tests.alerting.routing.timeline import parse_file

@@ -5,7 +5,7 @@ import random
 import subprocess
 
 import pytest
-from spanhouse_alerting.alert import Alert
+from spanhouse_alerting.records.alert import Alert
 from spanhouse_alerting.routing.alertmanager_file import read_alertmanager_file
 from spanhouse_alerting.routing.router import Router
 from spanhouse_runtime.config_file import InvalidFile

@@ -2,10 +2,10 @@ import random
 from dataclasses import replace
 
 import pytest
-from spanhouse_alerting.acknowledgement import Acknowledgement
-from spanhouse_alerting.alert import Alert
-from spanhouse_alerting.announcement import Announcement
 from spanhouse_alerting.incidents.incident import Cause, Incident
+from spanhouse_alerting.records.acknowledgement import Acknowledgement
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.announcement import Announcement
 from spanhouse_alerting.routing import dispatch as dispatch_module
 from spanhouse_alerting.routing.dispatch import RECORD_TYPES, dispatch, next_dispatch
 from spanhouse_alerting.routing.records import NotificationGroup

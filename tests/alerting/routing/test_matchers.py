@@ -1,5 +1,5 @@
 import pytest
-from spanhouse_alerting.matchers import Matcher, format_matchers, matches, parse_matchers
+from spanhouse_alerting.records.matchers import Matcher, format_matchers, matches, parse_matchers
 
 
 @pytest.mark.parametrize(

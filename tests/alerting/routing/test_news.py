@@ -4,15 +4,15 @@ import random
 from dataclasses import replace
 
 import pytest
-from spanhouse_alerting.acknowledgement import Acknowledgement
-from spanhouse_alerting.alert import Alert
-from spanhouse_alerting.announcement import Announcement
-from spanhouse_alerting.configuration import Configuration
+from spanhouse_alerting.configuration.stored_receivers import add_receivers
+from spanhouse_alerting.configuration.tenants import Configuration
 from spanhouse_alerting.delivery.targets import Targets
 from spanhouse_alerting.incidents.incident import Cause, Incident
 from spanhouse_alerting.receivers.stored_receiver import StoredReceiver
+from spanhouse_alerting.records.acknowledgement import Acknowledgement
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.announcement import Announcement
 from spanhouse_alerting.routing.records import NotificationGroup
-from spanhouse_alerting.stored_receivers import add_receivers
 
 from tests.alerting.routing.timeline import Timeline
 

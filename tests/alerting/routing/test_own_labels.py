@@ -1,4 +1,4 @@
-from spanhouse_alerting.alert import Alert
+from spanhouse_alerting.records.alert import Alert
 
 from tests.alerting.routing.timeline import START, Timeline
 

@@ -1,11 +1,11 @@
 import random
 
 import pytest
-from spanhouse_alerting.matchers import Matcher, matches
+from spanhouse_alerting.records.matchers import Matcher, matches
+from spanhouse_alerting.records.silence import EXPIRED_RETENTION, Silence
+from spanhouse_alerting.records.state import TenantState
 from spanhouse_alerting.routing.dispatch import dispatch
 from spanhouse_alerting.routing.silence_index import MatchingSilences, SilenceIndex
-from spanhouse_alerting.silence import EXPIRED_RETENTION, Silence
-from spanhouse_alerting.state import TenantState
 
 from tests.alerting.routing.timeline import Timeline
 

@@ -5,16 +5,16 @@ from datetime import datetime
 
 import yaml
 from pydantic import TypeAdapter
-from spanhouse_alerting.alert import Alert, fingerprint, severity_of
 from spanhouse_alerting.incidents.incident import Incident
-from spanhouse_alerting.matchers import parse_matchers
-from spanhouse_alerting.notification import Notification
+from spanhouse_alerting.records.alert import Alert, fingerprint, severity_of
+from spanhouse_alerting.records.matchers import parse_matchers
+from spanhouse_alerting.records.notification import Notification
+from spanhouse_alerting.records.silence import Silence
+from spanhouse_alerting.records.state import TenantState
 from spanhouse_alerting.routing.alertmanager_file import AlertmanagerFile
 from spanhouse_alerting.routing.dispatch import RECORD_TYPES, dispatch, next_dispatch
 from spanhouse_alerting.routing.policies import Escalation, Maintenance
 from spanhouse_alerting.routing.router import Router
-from spanhouse_alerting.silence import Silence
-from spanhouse_alerting.state import TenantState
 from spanhouse_runtime.config_file import format_duration_ms, parse_document
 from spanhouse_runtime.durations import parse_duration_ms
 

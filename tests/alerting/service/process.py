@@ -1,7 +1,7 @@
 """Alerting with a clock that the tests advance."""
 
 from prometheus_client import CollectorRegistry
-from spanhouse_alerting.configuration import Configuration
+from spanhouse_alerting.configuration.tenants import Configuration
 from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.service import Alerting
 

@@ -1,14 +1,14 @@
 """Alerting continues at once after its clock was ahead."""
 
 import pytest
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.analysis.count import CountTotals
 from spanhouse_alerting.analysis.runner import Progress
 from spanhouse_alerting.evaluation.status import GroupStatus
 from spanhouse_alerting.external_alerts import ExternalAlert
 from spanhouse_alerting.incidents.incident import Incident
-from spanhouse_alerting.matchers import Matcher
-from spanhouse_alerting.silence import Silence
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.matchers import Matcher
+from spanhouse_alerting.records.silence import Silence
 
 from tests.alerting.service.files import write_files
 from tests.alerting.service.process import START, Process, messages

@@ -1,8 +1,8 @@
 """The alerting file and the files that it names."""
 
 import pytest
-from spanhouse_alerting.check import FileContents
-from spanhouse_alerting.configuration import Configuration
+from spanhouse_alerting.configuration.check import FileContents
+from spanhouse_alerting.configuration.tenants import Configuration
 from spanhouse_runtime.config_file import InvalidFile
 
 from tests.alerting.service.files import write_files

@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 import yaml
-from spanhouse_alerting.alerting_file import AlertingFile
-from spanhouse_alerting.check import FileContents
-from spanhouse_alerting.configuration import Configuration
+from spanhouse_alerting.configuration.alerting_file import AlertingFile
+from spanhouse_alerting.configuration.check import FileContents
+from spanhouse_alerting.configuration.tenants import Configuration
 from spanhouse_alerting.receivers.receiver import Receiver
 from spanhouse_alerting.rules import builtin_groups
 

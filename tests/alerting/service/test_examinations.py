@@ -5,19 +5,19 @@ import asyncio
 import anyio
 import pytest
 from prometheus_client import CollectorRegistry
-from spanhouse_alerting.alert import Alert
-from spanhouse_alerting.configuration import Configuration
+from spanhouse_alerting.configuration.tenants import Configuration
 from spanhouse_alerting.incidents import examination
 from spanhouse_alerting.incidents.call_graph import CallGraph
 from spanhouse_alerting.incidents.graph_reading import GraphReader
 from spanhouse_alerting.incidents.incident import Incident
 from spanhouse_alerting.incidents.request import IncidentRequest
 from spanhouse_alerting.leader import examiner, graph_cache, worker
+from spanhouse_alerting.records.alert import Alert
 from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.service import Alerting
 from spanhouse_runtime import priority
 from spanhouse_runtime.priority import Priority
-from spanhouse_storage import leases
+from spanhouse_storage.leases import lease as leases
 
 from tests.alerting.clock import NOON
 from tests.alerting.incidents.system import firing

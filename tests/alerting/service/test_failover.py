@@ -6,13 +6,13 @@ from collections import defaultdict
 import pytest
 from prometheus_client import CollectorRegistry
 from spanhouse_alerting.commits.tables import Tables
-from spanhouse_alerting.configuration import Configuration
+from spanhouse_alerting.configuration.tenants import Configuration
 from spanhouse_alerting.external_alerts import ExternalAlert
 from spanhouse_alerting.leader import outbox
-from spanhouse_alerting.notification import Notification
+from spanhouse_alerting.records.notification import Notification
 from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.service import Alerting
-from spanhouse_storage import leases
+from spanhouse_storage.leases import lease as leases
 
 from tests.alerting.clock import NOON
 from tests.alerting.service.files import write_files

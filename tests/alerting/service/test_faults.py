@@ -1,8 +1,8 @@
 """From the spans of a fault to its notification, with the default timers of routes."""
 
 import pytest
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.incidents import examination
+from spanhouse_alerting.records.alert import Alert
 from spanhouse_query.http_api.tenant_queries import TenantQueries
 
 from tests.alerting.incidents.system import MINUTE, SECOND, SHOP, System, Traffic

@@ -9,15 +9,15 @@ from opentelemetry.sdk.trace import TracerProvider
 from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
 from prometheus_client import CollectorRegistry
-from spanhouse_alerting.alert import Alert
-from spanhouse_alerting.configuration import Configuration
+from spanhouse_alerting.configuration.tenants import Configuration
 from spanhouse_alerting.evaluation.jobs import Job
 from spanhouse_alerting.evaluation.recording import store_series
 from spanhouse_alerting.leader.term import _ACTIVE_TENANTS
+from spanhouse_alerting.records.alert import Alert
 from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.service import Alerting
 from spanhouse_query.store_access import reader
-from spanhouse_storage import leases
+from spanhouse_storage.leases import lease as leases
 
 from tests.alerting.clock import NOON
 from tests.alerting.service.files import write_files

@@ -4,9 +4,9 @@ import logging
 from collections import Counter
 
 import pytest
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.external_alerts import ExternalAlert
-from spanhouse_alerting.notification import Notification
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.notification import Notification
 
 from tests.alerting.service.files import write_files
 from tests.alerting.service.process import START, Process, messages

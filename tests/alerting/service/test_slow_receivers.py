@@ -8,10 +8,10 @@ from contextlib import asynccontextmanager
 import pytest
 from prometheus_client import CollectorRegistry
 from spanhouse_alerting import notices
-from spanhouse_alerting.configuration import Configuration
+from spanhouse_alerting.configuration.tenants import Configuration
 from spanhouse_alerting.external_alerts import ExternalAlert
 from spanhouse_alerting.leader import outbox
-from spanhouse_alerting.notification import Notification
+from spanhouse_alerting.records.notification import Notification
 from spanhouse_alerting.runtime import AlertingOptions, Runtime
 from spanhouse_alerting.service import Alerting
 

@@ -4,7 +4,7 @@ import json
 import re
 
 import pytest
-from spanhouse_alerting.check import FileContents
+from spanhouse_alerting.configuration.check import FileContents
 from spanhouse_runtime.config_file import InvalidFile
 
 RULE = "groups:\n- name: g\n  rules:\n  - alert: A\n"

@@ -5,8 +5,8 @@ import subprocess
 from dataclasses import replace
 
 import pytest
-from spanhouse_alerting.alert import Alert
-from spanhouse_alerting.notification import Notification
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.notification import Notification
 from spanhouse_alerting.templates import NotificationTemplates, TemplateError, notification_data
 
 from tests.support.programs import require_program

@@ -18,7 +18,7 @@ from spanhouse_collector.transports.log_shippers.loki_push import LokiPush
 from spanhouse_collector.transports.otlp_json import request_from_json
 from spanhouse_collector.validation.request import validate_request
 from spanhouse_collector.validation.splitting import split_request
-from spanhouse_storage.frame import DamagedRange, encode_frame, scan
+from spanhouse_storage.ingest.frame import DamagedRange, encode_frame, scan
 
 from tests.collector.traces import canonicalize_traces, traces_from_json, validate_traces
 
@@ -160,7 +160,7 @@ def main():
     for name in (
         *(f"spanhouse_collector.{name}" for name in _MODULES),
         "spanhouse_runtime.varint",
-        "spanhouse_storage.frame",
+        "spanhouse_storage.ingest.frame",
     ):
         module = sys.modules[name]
         for value in list(vars(module).values()):

@@ -14,7 +14,8 @@ from spanhouse_collector.signals import LOGS, METRICS, TRACES
 from spanhouse_instrumentation.privacy.censor import censor_attributes
 from spanhouse_instrumentation.privacy.rules import Rules
 from spanhouse_instrumentation.privacy.rules_parser import parse_rules
-from spanhouse_storage import engine, native
+from spanhouse_storage.engine import interface
+from spanhouse_storage.ingest import native
 
 from tests.collector.privacy import random_requests, reference
 from tests.collector.privacy.otlp_values import (
@@ -135,7 +136,7 @@ def test_ingest_finds_no_member_in_a_line_that_a_rule_has_dropped():
     sent = logs_request({"shop": records})
 
     def has_key(request):
-        (blocks,) = native.convert(engine.LOGS, logs_segment([request]))
+        (blocks,) = native.convert(interface.LOGS, logs_segment([request]))
         return b"\x07user.id" in dict(blocks)["logs"]  # with its length, as the keys of attributes are stored
 
     assert (has_key(sent), has_key(rewrite("drop: user.id", LOGS, sent))) == (True, False)

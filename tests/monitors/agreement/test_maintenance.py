@@ -1,9 +1,9 @@
 from types import SimpleNamespace
 
 import pytest
-from spanhouse_alerting.configuration import Configuration
-from spanhouse_alerting.matchers import parse_matchers
-from spanhouse_alerting.silence import Silence
+from spanhouse_alerting.configuration.tenants import Configuration
+from spanhouse_alerting.records.matchers import parse_matchers
+from spanhouse_alerting.records.silence import Silence
 from spanhouse_monitors.agreement.maintenance import Maintenance
 from spanhouse_monitors.status_page.http_api import StatusPage, StatusParameters
 

@@ -1,6 +1,6 @@
 """A leader of monitors for tests."""
 
-from spanhouse_alerting.configuration import Configuration
+from spanhouse_alerting.configuration.tenants import Configuration
 from spanhouse_alerting.external_alerts import ExternalAlert
 from spanhouse_monitors.leader import Leader
 from spanhouse_monitors.monitors import Monitors

@@ -154,7 +154,7 @@ async def test_agents_are_not_blamed_while_their_reports_wait_in_the_log(site):
 
 @pytest.mark.slow
 async def test_agents_are_not_blamed_for_the_backlog_of_a_separate_collector(site, monkeypatch):
-    monkeypatch.setattr("spanhouse_storage.leases.MAX_CLOCK_OFFSET", math.inf)
+    monkeypatch.setattr("spanhouse_storage.leases.lease.MAX_CLOCK_OFFSET", math.inf)
     process, backlog = Process(site), 150
     collector = BacklogAnnouncer(site.store, lambda: backlog)
     await process.start(0, "{}", is_only_process=False)

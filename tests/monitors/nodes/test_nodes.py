@@ -1,9 +1,9 @@
 import anyio
 import pytest
 from prometheus_client import CollectorRegistry
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.incidents.call_graph import CallGraph
 from spanhouse_alerting.incidents.grouping import connect
+from spanhouse_alerting.records.alert import Alert
 from spanhouse_monitors.checks.checks_file import Peers
 from spanhouse_monitors.nodes.agent import Agent
 from spanhouse_monitors.nodes.http_api import ENDPOINTS

@@ -4,18 +4,18 @@ from dataclasses import replace
 
 import pytest
 from prometheus_client import CollectorRegistry
-from spanhouse_alerting.acknowledgement import Acknowledgement
-from spanhouse_alerting.configuration import Configuration
+from spanhouse_alerting.configuration.tenants import Configuration
 from spanhouse_alerting.external_alerts import ExternalAlert
 from spanhouse_alerting.http_api.notifications import notification_answer
-from spanhouse_alerting.matchers import parse_matchers
-from spanhouse_alerting.notification import Notification
+from spanhouse_alerting.records.acknowledgement import Acknowledgement
+from spanhouse_alerting.records.matchers import parse_matchers
+from spanhouse_alerting.records.notification import Notification
+from spanhouse_alerting.records.silence import Silence
+from spanhouse_alerting.records.state import TenantState
 from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.service import Alerting
-from spanhouse_alerting.silence import Silence
 from spanhouse_alerting.standby.deliveries import Deliveries
 from spanhouse_alerting.standby.shared_changes import SharedChanges
-from spanhouse_alerting.state import TenantState
 from spanhouse_monitors.primary.shared_entries import SharedEntries
 
 from tests.alerting.clock import NOON

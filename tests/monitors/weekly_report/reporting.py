@@ -5,7 +5,7 @@ import json
 import numpy as np
 from prometheus_client import CollectorRegistry
 from spanhouse_alerting.analysis.stored_slo import StoredSlo
-from spanhouse_alerting.configuration import Configuration
+from spanhouse_alerting.configuration.tenants import Configuration
 from spanhouse_alerting.incidents.incident import Cause, Incident
 from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.service import Alerting

@@ -1,13 +1,13 @@
 """Times are hours since the start of a Monday. The report is due at 9."""
 
 import pytest
-from spanhouse_alerting.notification import Notification
 from spanhouse_alerting.receivers.stored_receiver import StoredReceiver
+from spanhouse_alerting.records.notification import Notification
 from spanhouse_monitors.primary.shared_entries import SharedEntries
 from spanhouse_monitors.weekly_report import http_api
 from spanhouse_query.http_api.problems import Problem
 from spanhouse_runtime.units import HOUR_MS
-from spanhouse_storage import leases
+from spanhouse_storage.leases import lease as leases
 
 from tests.alerting.service.files import write_files
 from tests.monitors.primary.test_standby import Member

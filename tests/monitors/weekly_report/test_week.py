@@ -1,7 +1,7 @@
 from datetime import datetime
 
 import pytest
-from spanhouse_alerting.report import ReportSchedule
+from spanhouse_alerting.records.report import ReportSchedule
 from spanhouse_monitors.weekly_report.week import Week
 from spanhouse_runtime.units import HOUR_MS
 

@@ -3,7 +3,7 @@ from __future__ import annotations
 import pytest
 from spanhouse_query.logs import records as records_module
 from spanhouse_query.logs import tail as tail_module
-from spanhouse_storage.engine import LOGS
+from spanhouse_storage.engine.interface import LOGS
 
 from tests.support.clock import NOW
 from tests.support.logs import ERROR, logs_request, logs_segment, record, store_logs

@@ -6,7 +6,8 @@ import secrets
 
 import pytest
 from spanhouse_query.filters import word_index
-from spanhouse_storage import LOGS, native
+from spanhouse_storage import LOGS
+from spanhouse_storage.ingest import native
 
 from tests.query.service import fresh_tenant
 from tests.support.clock import NOW

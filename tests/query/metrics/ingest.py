@@ -4,7 +4,7 @@ import secrets
 from pathlib import Path
 
 from spanhouse_storage import METRICS
-from spanhouse_storage.frame import encode_frame
+from spanhouse_storage.ingest.frame import encode_frame
 
 from tests.support.clock import NOW, current_time
 from tests.support.metrics import metrics_request

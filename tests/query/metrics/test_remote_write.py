@@ -9,7 +9,7 @@ from spanhouse_collector.config import CollectorConfig
 from spanhouse_collector.signals import METRICS
 from spanhouse_collector.transports.remote_write.conversion import Conversion
 from spanhouse_collector.transports.remote_write.families import HelpTexts
-from spanhouse_storage.metric_units import REMOTE_WRITE
+from spanhouse_storage.semantics.metric_units import REMOTE_WRITE
 
 from benchmarks.workloads.remote_write import encode_series
 from tests.query.metrics.ingest import START, feed, feed_requests

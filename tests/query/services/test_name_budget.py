@@ -5,7 +5,7 @@ import string
 from random import Random
 
 import pytest
-from spanhouse_storage import native
+from spanhouse_storage.ingest import native
 
 from tests.support.clock import NOW
 from tests.support.spans import SECOND, SERVER, frame, request, span

@@ -13,8 +13,8 @@ from spanhouse_runtime.units import DAY_NS, DAY_S, MINUTE_NS, SECOND_NS
 from spanhouse_storage.deletion.mutations import LIMITS, Mutations
 from spanhouse_storage.deletion.selection import Selection
 from spanhouse_storage.deletion.steps import delete_selection
+from spanhouse_storage.engine.write_counts import WRITE_COUNTS
 from spanhouse_storage.tables import TTLS
-from spanhouse_storage.write_counts import WRITE_COUNTS
 
 from tests.query.edge_rollup import roll_up
 from tests.query.service import fresh_tenant

@@ -5,7 +5,7 @@ import pytest
 from spanhouse_cli.in_process import InProcess
 from spanhouse_server.configuration.settings import Settings
 from spanhouse_server.maintenance.deletion import waiting_data
-from spanhouse_storage import engine
+from spanhouse_storage import LOGS, METRICS, TRACES
 from spanhouse_storage.deletion import coordination, steps
 
 from tests.server.deletion.personal_data import Traffic
@@ -25,9 +25,9 @@ class Tenant:
         traffic = Traffic()
         spans = frame(traffic.spans.SerializeToString(), tenant=self.name)
         segments = {
-            engine.TRACES: spans + frame(traffic.rejected.SerializeToString(), tenant=self.name, rejected=1),
-            engine.LOGS: logs_segment([traffic.logs], tenant=self.name),
-            engine.METRICS: metrics_segment([traffic.metrics], tenant=self.name),
+            TRACES: spans + frame(traffic.rejected.SerializeToString(), tenant=self.name, rejected=1),
+            LOGS: logs_segment([traffic.logs], tenant=self.name),
+            METRICS: metrics_segment([traffic.metrics], tenant=self.name),
         }
         for signal, data in segments.items():
             (path := self.directory / uuid.uuid4().hex).write_bytes(data)

@@ -1,5 +1,5 @@
 import pytest
-from spanhouse_storage import engine
+from spanhouse_storage import TRACES
 
 from tests.support.logs import record
 from tests.support.spans import frame, request, span
@@ -19,7 +19,7 @@ def test_filter_can_have_several_paths_into_maps(tenant, tmp_path):
         item.attributes.extend(record(attributes={"user": {"id": user}}).attributes)
     path = tmp_path / tenant.name
     path.write_bytes(frame(request({"web": spans}).SerializeToString(), tenant=tenant.name))
-    tenant.store.insert_segment(path, path.name, engine.TRACES)
+    tenant.store.insert_segment(path, path.name, TRACES)
     where = " or ".join(f'user.id = "u{number}"' for number in range(2))
 
     assert tenant.send("/deletions/preview", {"where": where})["spans"] == 1

@@ -3,7 +3,7 @@
 import uuid
 
 import pytest
-from spanhouse_storage import engine
+from spanhouse_storage import METRICS
 
 from tests.server.deletion.personal_data import MARKER, read_rows, rows_with
 from tests.support.clock import NOW
@@ -23,7 +23,7 @@ def store_metrics(tenant):
     requests = [metrics_request({"shop": metrics}), metrics_request({"app": [gauge("of_resource", of_resource)]})]
     requests[1].resource_metrics[0].resource.attributes.extend(key_values({"user.email": MARKER}))
     (path := tenant.directory / uuid.uuid4().hex).write_bytes(metrics_segment(requests, tenant=tenant.name))
-    tenant.store.insert_segment(path, path.name, engine.METRICS)
+    tenant.store.insert_segment(path, path.name, METRICS)
 
 
 @pytest.mark.parametrize(

@@ -3,7 +3,7 @@ from spanhouse_collector.quarantine import Quarantine, QuarantineKind
 from spanhouse_collector.quarantine.entries import QuarantineDirectory
 from spanhouse_server.maintenance.deletion.filters import find_texts, parse_filters
 from spanhouse_server.maintenance.deletion.quarantine import QuarantineSearch
-from spanhouse_storage.frame import encode_frame
+from spanhouse_storage.ingest.frame import encode_frame
 
 from tests.server.deletion.personal_data import MARKER, Traffic, files_with
 from tests.support.logs import logs_request, logs_segment, record

@@ -5,13 +5,13 @@ import pytest
 from prometheus_client import CollectorRegistry
 from spanhouse_alerting.commits.journal import Journal
 from spanhouse_alerting.incidents.incident import Cause, Incident
-from spanhouse_alerting.notification import Notification
+from spanhouse_alerting.records.notification import Notification
 from spanhouse_collector.config import RollupConfig
 from spanhouse_collector.edges.rollup import EdgeRollup
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
 from spanhouse_query.explain.answer import Evidence
 from spanhouse_server.maintenance.deletion.filters import parse_filters
-from spanhouse_storage import QueryPool, StoreUnavailable, engine
+from spanhouse_storage import METRICS, QueryPool, StoreUnavailable
 from spanhouse_storage.deletion import mutations
 
 from tests.server.deletion.personal_data import MARKER, TABLES, read_rows, rows_with
@@ -156,7 +156,7 @@ def test_service_and_then_tenant_go_with_metrics_and_rollups(tenant, other, monk
 def test_preview_lists_a_service_that_has_only_metrics(tenant):
     metrics = metrics_request({service: [gauge("items", number(1))] for service in ("meter", "scale")})
     (path := tenant.directory / "segment").write_bytes(metrics_segment([metrics], tenant=tenant.name))
-    tenant.store.insert_segment(path, tenant.name, engine.METRICS)
+    tenant.store.insert_segment(path, tenant.name, METRICS)
 
     def preview(**selection):
         answer = tenant.send("/deletions/preview", selection)
@@ -173,7 +173,7 @@ def test_metrics_of_another_namespace_stay_with_their_service(tenant):
     metrics = {"api": [gauge("items", number(1))]}
     requests = [metrics_request(metrics, resource={"service.namespace": name}) for name in ("prod", "staging")]
     (path := tenant.directory / "segment").write_bytes(metrics_segment(requests, tenant=tenant.name))
-    tenant.store.insert_segment(path, tenant.name, engine.METRICS)
+    tenant.store.insert_segment(path, tenant.name, METRICS)
     assert tenant.send("/deletions/preview", {"tenant": tenant.name})["services"] == ["api", "staging/api"]
 
     assert tenant.send("/deletions", {"service": "staging/api"})["metric_series"] == 1

@@ -9,7 +9,7 @@ import pytest
 from spanhouse_calls.qualified_names import BROKER_MARK, NAMESPACE_MARK
 from spanhouse_query.filters.text_search import encoded_text_pattern
 from spanhouse_server.maintenance.deletion.otlp_items import search
-from spanhouse_storage import engine
+from spanhouse_storage import LOGS, TRACES
 
 from tests.server.deletion.personal_data import MARKER, files_with, read_rows, rows_with
 from tests.server.deletion.test_quarantined_data import add, count_items
@@ -99,7 +99,7 @@ def mark_logs():
 @pytest.mark.parametrize("where", [MARKER, f'"{MARKER}" and service = "web"'], ids=["text", "text and service"])
 def test_text_leaves_every_place_in_tables_and_quarantine(tenant, tmp_path, where):
     spans = frame(mark_spans().SerializeToString(), tenant=tenant.name)
-    for signal, data in ((engine.TRACES, spans), (engine.LOGS, logs_segment([mark_logs()], tenant=tenant.name))):
+    for signal, data in ((TRACES, spans), (LOGS, logs_segment([mark_logs()], tenant=tenant.name))):
         add(tmp_path, signal.name, f"{signal.name}.frame", data)
         (path := tmp_path / uuid.uuid4().hex).write_bytes(data)
         tenant.store.insert_segment(path, path.name, signal)
@@ -130,7 +130,7 @@ def test_number_is_deleted_from_lists(tenant, tmp_path):
     for item, log in zip(spans.resource_spans[0].scope_spans[0].spans, records, strict=True):
         item.attributes.extend(log.attributes)
     (path := tmp_path / uuid.uuid4().hex).write_bytes(frame(spans.SerializeToString(), tenant=tenant.name))
-    tenant.store.insert_segment(path, path.name, engine.TRACES)
+    tenant.store.insert_segment(path, path.name, TRACES)
     store_logs(tenant.store, logs_request({"web": records}), tenant=tenant.name)
 
     answers = [tenant.send("/deletions", {"where": where}) for where in ("090210", "90210", "9021")]

@@ -12,18 +12,18 @@ from spanhouse_query.interface.tenant_data import RequestContext
 from spanhouse_runtime.regex import Regex, matches_whole
 from starlette.responses import Response
 
-from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.external_alerts import ExternalAlert, merge_external_alerts
 from spanhouse_alerting.http_api.alertmanager.adapter import LabelSet, Message, PostedTime, Time
 from spanhouse_alerting.http_api.alerts import MatchersText
-from spanhouse_alerting.matchers import matches, parse_matchers
-from spanhouse_alerting.notification import Notification
 from spanhouse_alerting.notifier.destinations import Destinations
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_alerting.records.matchers import matches, parse_matchers
+from spanhouse_alerting.records.notification import Notification
+from spanhouse_alerting.records.state import TenantState
 from spanhouse_alerting.routing.backlog import by_importance
 from spanhouse_alerting.routing.router import AlertGroup, Router
 from spanhouse_alerting.service import Alerting
 from spanhouse_alerting.snapshots import Snapshot
-from spanhouse_alerting.state import TenantState
 from spanhouse_alerting.templates import TemplateError, notification_data
 
 MAX_EXTERNAL_ALERTS = 20_000

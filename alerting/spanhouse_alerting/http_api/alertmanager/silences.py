@@ -11,10 +11,10 @@ from starlette.responses import Response
 
 from spanhouse_alerting.http_api.alertmanager.adapter import LabelSet, Message, PostedTime, Time
 from spanhouse_alerting.http_api.alerts import MatchersText
-from spanhouse_alerting.matchers import Matcher, Operator, matches, parse_matchers
+from spanhouse_alerting.records.matchers import Matcher, Operator, matches, parse_matchers
+from spanhouse_alerting.records.silence import Silence
 from spanhouse_alerting.routing.silence_index import SilenceIndex
 from spanhouse_alerting.service import Alerting
-from spanhouse_alerting.silence import Silence
 from spanhouse_alerting.standby.shared_changes import next_version
 
 MAX_SILENCES = 10_000

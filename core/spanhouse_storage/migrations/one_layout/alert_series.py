@@ -13,7 +13,7 @@ from typing import Any
 from spanhouse_storage.migrations.one_layout.alerting_records import encode, read_current
 from spanhouse_storage.migrations.upgrade import Upgrade
 from spanhouse_storage.rows import insert_rows
-from spanhouse_storage.span_columns import ENVIRONMENT_SQL
+from spanhouse_storage.semantics.span_columns import ENVIRONMENT_SQL
 
 type _Labels = Mapping[str, str]
 type _ByService = Mapping[tuple[str, str], Any]

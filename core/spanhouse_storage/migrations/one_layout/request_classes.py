@@ -21,7 +21,7 @@ from dataclasses import dataclass
 from spanhouse_storage.migrations.preconditions import require_exchange, require_space, require_visible_rows
 from spanhouse_storage.migrations.progress import Progress
 from spanhouse_storage.migrations.upgrade import Upgrade
-from spanhouse_storage.span_columns import ENVIRONMENT_SQL
+from spanhouse_storage.semantics.span_columns import ENVIRONMENT_SQL
 from spanhouse_storage.sql import literal
 
 _ROLLUPS = {"red_1m": "minute", "red_1h": "hour", "red_1d": "day"}

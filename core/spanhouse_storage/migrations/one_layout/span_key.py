@@ -8,7 +8,7 @@ point. In the embedded engine, it changed the key in place, and left a comment u
 import re
 from collections.abc import Sequence
 
-from spanhouse_storage.engine import Settings
+from spanhouse_storage.engine.interface import Settings
 from spanhouse_storage.migrations.one_layout.span_move import Segment, Source, SpanMove, check_move, instant
 from spanhouse_storage.migrations.preconditions import require_exchange
 from spanhouse_storage.migrations.upgrade import Definition, Upgrade

@@ -12,8 +12,8 @@ from dataclasses import dataclass
 from itertools import groupby
 from typing import NamedTuple
 
-from spanhouse_storage.client_settings import SPAN_LOAD_SETTINGS
-from spanhouse_storage.engine import Settings
+from spanhouse_storage.engine.client_settings import SPAN_LOAD_SETTINGS
+from spanhouse_storage.engine.interface import Settings
 from spanhouse_storage.errors import DiskFull, QueryTooLarge, StoreError, is_out_of_memory
 from spanhouse_storage.migrations.preconditions import require_space, require_visible_rows
 from spanhouse_storage.migrations.progress import Progress

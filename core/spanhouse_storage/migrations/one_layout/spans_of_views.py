@@ -17,7 +17,7 @@ from spanhouse_storage.errors import SchemaError
 from spanhouse_storage.migrations.one_layout.span_move import Segment, Source, SpanMove, check_move, instant
 from spanhouse_storage.migrations.preconditions import require_privileges
 from spanhouse_storage.migrations.upgrade import Upgrade
-from spanhouse_storage.span_columns import START_NS
+from spanhouse_storage.semantics.span_columns import START_NS
 from spanhouse_storage.sql import literal
 
 _TABLE, _TARGET = "spans", "spans_v2"

@@ -2,7 +2,7 @@
 
 from functools import partial
 
-from spanhouse_storage.conventions import SCOPE_NAME, SCOPE_VERSION
+from spanhouse_storage.semantics.conventions import SCOPE_NAME, SCOPE_VERSION
 
 from spanhouse_query.compat.jaeger.answers import JaegerServiceSummary, JaegerTraceSummary
 from spanhouse_query.compat.jaeger.parameters import FindTracesParameters, QueryParameters

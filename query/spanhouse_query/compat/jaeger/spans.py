@@ -5,7 +5,7 @@ from collections.abc import Sequence
 
 import orjson
 from anyio import to_thread
-from spanhouse_storage.span_columns import START_NS
+from spanhouse_storage.semantics.span_columns import START_NS
 from starlette.responses import Response
 
 from spanhouse_query.compat.jaeger.links import choose_encoder

@@ -68,7 +68,7 @@ _MAX_DEPTH = 20
 
 
 def parse_filter(text: str) -> Node:
-    """Raises Problem: 400 for a malformed filter, 501 for one that Jaeger may allow and Spanhouse cannot evaluate."""
+    """Read a filter. Raises Problem: 400 if it is malformed, 501 if Spanhouse cannot evaluate it."""
     try:
         call = orjson.loads(text)
     except ValueError:

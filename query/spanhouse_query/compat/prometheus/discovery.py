@@ -6,7 +6,7 @@ from typing import Any
 
 import promql_parser as nodes
 from spanhouse_runtime.units import DAY_MS, HOUR_MS
-from spanhouse_storage.metric_units import UNTRANSLATED
+from spanhouse_storage.semantics.metric_units import UNTRANSLATED
 
 from spanhouse_query.compat.prometheus.parameters import (
     ExemplarsParameters,

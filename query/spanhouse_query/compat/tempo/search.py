@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any, TypeGuard
 
-from spanhouse_storage.span_columns import START_NS
+from spanhouse_storage.semantics.span_columns import START_NS
 
 from spanhouse_query.compat.tempo.answers import (
     Inspected,

@@ -25,7 +25,8 @@ from spanhouse_query.metrics.series.aggregation import GroupAggregator
 from spanhouse_query.metrics.series.limits import Budget
 from spanhouse_query.metrics.series.matrix import Matrix
 from spanhouse_query.metrics.series.selector import Alternatives
-from spanhouse_query.metrics.series.source import Grouping, Series, WindowQuery
+from spanhouse_query.metrics.series.source import Grouping, Series
+from spanhouse_query.metrics.series.window_query import WindowQuery
 from spanhouse_query.store_access.reader import Reader
 
 # Limits of one read.

@@ -12,8 +12,9 @@ from spanhouse_runtime.units import HOUR_MS, ceil_div, round_up
 
 from spanhouse_query.metrics.clickhouse.evaluation import Result
 from spanhouse_query.metrics.series.matrix import Matrix
-from spanhouse_query.metrics.series.source import Series, WindowQuery
+from spanhouse_query.metrics.series.source import Series
 from spanhouse_query.metrics.series.steps import Steps
+from spanhouse_query.metrics.series.window_query import WindowQuery
 from spanhouse_query.store_access.query_cache import TenantCache
 from spanhouse_query.store_access.reader import Reader
 

@@ -4,9 +4,9 @@ import re
 from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass, field
 
-from spanhouse_storage.metric_units import REMOTE_WRITE
-from spanhouse_storage.service_names import LONG_NAME_SQL, service_sql
-from spanhouse_storage.span_columns import ENVIRONMENT_SQL
+from spanhouse_storage.semantics.metric_units import REMOTE_WRITE
+from spanhouse_storage.semantics.service_names import LONG_NAME_SQL, service_sql
+from spanhouse_storage.semantics.span_columns import ENVIRONMENT_SQL
 
 from spanhouse_query.metrics.identity.identities import CONFLICT_PREFIX, IS_LABEL, Identities
 from spanhouse_query.metrics.identity.target_labels import HOST, INSTANCE, JOB, REPLICA_INSTANCE

@@ -18,7 +18,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 
 from anyio import to_thread
-from spanhouse_storage.metric_units import REMOTE_WRITE
+from spanhouse_storage.semantics.metric_units import REMOTE_WRITE
 
 from spanhouse_query.metrics.clickhouse.catalogue import NamedPart
 from spanhouse_query.metrics.clickhouse.matchers import SeriesConditions, filter_values

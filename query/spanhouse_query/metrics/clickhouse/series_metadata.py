@@ -7,7 +7,7 @@ from weakref import WeakKeyDictionary
 
 from anyio import to_thread
 from spanhouse_storage import Store
-from spanhouse_storage.metric_units import UNTRANSLATED
+from spanhouse_storage.semantics.metric_units import UNTRANSLATED
 
 from spanhouse_query.metrics.clickhouse.catalogue import NamedPart, metric_of
 from spanhouse_query.metrics.clickhouse.recent_series import HAS_POINTS

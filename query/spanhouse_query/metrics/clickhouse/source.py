@@ -34,7 +34,8 @@ from spanhouse_query.metrics.series.resolution import (
     split_by_resolution,
 )
 from spanhouse_query.metrics.series.selector import Selector
-from spanhouse_query.metrics.series.source import Exemplar, Grouping, RawSeries, Selection, Series, WindowQuery
+from spanhouse_query.metrics.series.source import Exemplar, Grouping, RawSeries, Selection, Series
+from spanhouse_query.metrics.series.window_query import WindowQuery
 from spanhouse_query.store_access.query_cache import TenantCache
 from spanhouse_query.store_access.reader import Reader
 

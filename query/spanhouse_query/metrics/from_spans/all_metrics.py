@@ -13,15 +13,8 @@ from spanhouse_query.metrics.series.labels import METRIC_NAME
 from spanhouse_query.metrics.series.matrix import Matrix
 from spanhouse_query.metrics.series.metric import CatalogueEntry
 from spanhouse_query.metrics.series.selector import Selector
-from spanhouse_query.metrics.series.source import (
-    Exemplar,
-    Grouping,
-    RawSeries,
-    Selection,
-    Series,
-    SeriesSource,
-    WindowQuery,
-)
+from spanhouse_query.metrics.series.source import Exemplar, Grouping, RawSeries, Selection, Series, SeriesSource
+from spanhouse_query.metrics.series.window_query import WindowQuery
 
 
 class AllMetrics:

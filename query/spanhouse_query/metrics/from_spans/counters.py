@@ -12,8 +12,8 @@ from numpy.typing import NDArray
 from spanhouse_query.metrics.from_spans.counts import Counts, Floats, Integers
 from spanhouse_query.metrics.from_spans.timeline import Timeline
 from spanhouse_query.metrics.series.samples import Samples
-from spanhouse_query.metrics.series.source import WindowQuery
 from spanhouse_query.metrics.series.steps import Steps
+from spanhouse_query.metrics.series.window_query import WindowQuery
 
 type Bools = NDArray[np.bool_]
 

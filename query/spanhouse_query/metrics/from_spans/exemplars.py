@@ -10,7 +10,7 @@ from dataclasses import dataclass
 import numpy as np
 from spanhouse_calls.rollup_tables import EdgeTier
 from spanhouse_runtime.units import MILLISECOND_NS, MINUTE_NS, SECOND_NS, ceil_div
-from spanhouse_storage.span_columns import HAS_FAILED, IS_NESTED_SERVER, REQUEST_NAME
+from spanhouse_storage.semantics.span_columns import HAS_FAILED, IS_NESTED_SERVER, REQUEST_NAME
 
 from spanhouse_query.filters.span_filter import MAX_DURATION, SpanFilter
 from spanhouse_query.http_api.endpoint import RequestContext

@@ -26,7 +26,8 @@ from spanhouse_query.metrics.series.native_histograms.functions import (
 from spanhouse_query.metrics.series.native_histograms.matrix import Buckets, HistogramMatrix
 from spanhouse_query.metrics.series.range_functions import apply_range_function
 from spanhouse_query.metrics.series.raw_samples import split_histogram_series, split_series
-from spanhouse_query.metrics.series.source import RawSeries, WindowQuery
+from spanhouse_query.metrics.series.source import RawSeries
+from spanhouse_query.metrics.series.window_query import WindowQuery
 
 _NATIVE_SCHEMA = 8
 _MAX_CELLS = 4_000_000

@@ -26,8 +26,9 @@ from spanhouse_query.metrics.series.matrix import Matrix
 from spanhouse_query.metrics.series.metric import CatalogueEntry
 from spanhouse_query.metrics.series.resolution import evaluate_whole_windows, split_by_resolution
 from spanhouse_query.metrics.series.selector import Alternatives, Matcher, Selector
-from spanhouse_query.metrics.series.source import Exemplar, Grouping, RawSeries, Selection, Series, WindowQuery
+from spanhouse_query.metrics.series.source import Exemplar, Grouping, RawSeries, Selection, Series
 from spanhouse_query.metrics.series.steps import Steps
+from spanhouse_query.metrics.series.window_query import WindowQuery
 from spanhouse_query.store_access.expiry import DataKind
 
 SEEN_TABLES: dict[Signal, str] = {"traces": "red_1d", "logs": "log_counts_1m"}

@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from spanhouse_runtime.units import DAY_NS
-from spanhouse_storage.span_columns import ID_PLACEHOLDER, OTHER_NAMES
+from spanhouse_storage.semantics.span_columns import ID_PLACEHOLDER, OTHER_NAMES
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.metrics.clickhouse.matchers import filter_values

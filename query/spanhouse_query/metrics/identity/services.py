@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from spanhouse_storage.service_names import (
+from spanhouse_storage.semantics.service_names import (
     LONG_NAME_SQL,
     SERIES_WITH_SERVICES,
     UNKNOWN_SERVICE,

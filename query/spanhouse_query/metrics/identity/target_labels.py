@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 
-from spanhouse_storage.conventions import FAAS_INSTANCE
+from spanhouse_storage.semantics.conventions import FAAS_INSTANCE
 
 from spanhouse_query.store_access.check_spans import AGENT_SERVICE
 from spanhouse_query.store_access.reader import Reader

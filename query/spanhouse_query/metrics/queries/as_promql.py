@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 
 from pydantic import BaseModel, Field
-from spanhouse_storage.metric_units import REMOTE_WRITE
+from spanhouse_storage.semantics.metric_units import REMOTE_WRITE
 
 from spanhouse_query.filters import SERIES, ast, parse
 from spanhouse_query.http_api.endpoint import RequestContext

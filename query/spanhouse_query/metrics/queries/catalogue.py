@@ -8,7 +8,7 @@ from typing import Any, Literal
 import orjson
 from pydantic import BaseModel, Field
 from spanhouse_runtime.units import MILLISECOND_NS
-from spanhouse_storage.service_names import series_with_services_sql
+from spanhouse_storage.semantics.service_names import series_with_services_sql
 
 from spanhouse_query.http_api.cursor import hash_parameters
 from spanhouse_query.http_api.endpoint import RequestContext

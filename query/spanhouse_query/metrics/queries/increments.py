@@ -4,7 +4,7 @@ An increment belongs to the time window of its data point, and nothing is extrap
 consecutive windows add up to the increment of all of them. By the rules of OpenTelemetry's data model for resets and
 gaps, the increment is
 
-- the value, for delta temporality and for the first point after a reset (`spanhouse_storage.counter_resets`);
+- the value, for delta temporality and for the first point after a reset (`spanhouse_storage.semantics.counter_resets`);
 - the difference to the previous point, for other cumulative points;
 - the value of a first point whose start time lies in the time range that was read;
 - unknown for other first points.
@@ -19,7 +19,7 @@ from typing import Any
 
 import numpy as np
 from anyio import to_thread
-from spanhouse_storage.counter_resets import CounterPoint, is_reset_sql
+from spanhouse_storage.semantics.counter_resets import CounterPoint, is_reset_sql
 
 from spanhouse_query.metrics.clickhouse.evaluation import split_into_batches
 from spanhouse_query.metrics.clickhouse.points.columns import Column, PointRange, decode_rows

@@ -4,7 +4,7 @@ import difflib
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
-from spanhouse_storage.metric_units import REMOTE_WRITE
+from spanhouse_storage.semantics.metric_units import REMOTE_WRITE
 
 from spanhouse_query.http_api.problems import Problem, invalid_parameter, not_found
 from spanhouse_query.metrics.clickhouse.recent_series import ALL_METRICS

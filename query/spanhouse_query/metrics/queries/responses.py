@@ -4,7 +4,7 @@ import math
 from typing import Literal
 
 from pydantic import BaseModel, Field
-from spanhouse_storage.metric_units import REMOTE_WRITE
+from spanhouse_storage.semantics.metric_units import REMOTE_WRITE
 
 from spanhouse_query.metrics.queries.metric_lookup import QueriedMetric
 from spanhouse_query.metrics.queries.plan import Plan, aggregations_of

@@ -12,16 +12,9 @@ from spanhouse_query.metrics.series.labels import (
 from spanhouse_query.metrics.series.matrix import Matrix
 from spanhouse_query.metrics.series.metric import CatalogueEntry, Metric, MetricType, Temporality
 from spanhouse_query.metrics.series.selector import Matcher, Selector
-from spanhouse_query.metrics.series.source import (
-    Exemplar,
-    Grouping,
-    RawSeries,
-    Selection,
-    Series,
-    SeriesSource,
-    WindowQuery,
-)
+from spanhouse_query.metrics.series.source import Exemplar, Grouping, RawSeries, Selection, Series, SeriesSource
 from spanhouse_query.metrics.series.steps import Steps
+from spanhouse_query.metrics.series.window_query import WindowQuery
 
 __all__ = [
     "METRIC_NAME",

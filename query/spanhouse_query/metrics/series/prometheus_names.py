@@ -6,7 +6,7 @@ does by default (translation strategy UnderscoreEscapingWithSuffixes).
 
 import re
 
-from spanhouse_storage.metric_units import UNTRANSLATED
+from spanhouse_storage.semantics.metric_units import UNTRANSLATED
 
 from spanhouse_query.metrics.series.metric import Metric
 

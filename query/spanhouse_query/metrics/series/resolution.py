@@ -14,8 +14,8 @@ from spanhouse_query.metrics.series.annotations import add_warning
 from spanhouse_query.metrics.series.arrays import Bools
 from spanhouse_query.metrics.series.matrix import Matrix
 from spanhouse_query.metrics.series.samples import Samples, Windows
-from spanhouse_query.metrics.series.source import WindowQuery
 from spanhouse_query.metrics.series.steps import Steps
+from spanhouse_query.metrics.series.window_query import WindowQuery
 from spanhouse_query.metrics.series.window_reduction import take_values
 
 # Their results grow with the length of the window.

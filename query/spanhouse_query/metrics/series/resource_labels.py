@@ -7,8 +7,8 @@ Prometheus that promotes no attributes.
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
 
-from spanhouse_storage.conventions import ENVIRONMENT, POD_VOLUME
-from spanhouse_storage.service_names import find_service
+from spanhouse_storage.semantics.conventions import ENVIRONMENT, POD_VOLUME
+from spanhouse_storage.semantics.service_names import find_service
 
 from spanhouse_query.metrics.series.prometheus_names import label_name
 from spanhouse_query.metrics.series.selector import Matcher, Selector

@@ -14,13 +14,12 @@ from spanhouse_query.metrics.series.matrix import Matrix
 from spanhouse_query.metrics.series.metric import CatalogueEntry, Metric
 from spanhouse_query.metrics.series.native_histograms.matrix import HistogramMatrix
 from spanhouse_query.metrics.series.selector import Alternatives, Selector
-from spanhouse_query.metrics.series.steps import Steps
+from spanhouse_query.metrics.series.window_query import WindowQuery
 
 type PointPart = Literal["value", "bucket", "sum", "count", "quantile", "histogram", "info"]
 """The part of a data point that becomes a sample. `histogram` is the whole point, `info` belongs to `target_info`."""
 type Aggregation = Literal["sum", "avg", "min", "max", "count", "group"]
 
-_EXTENDED = "extended "
 _MAX_LAYOUTS = 4
 _BYTES_PER_SERIES = 600
 
@@ -116,43 +115,6 @@ class Grouping:
 
     aggregation: Aggregation
     key: LabelKey
-
-
-@dataclass(frozen=True, slots=True)
-class WindowQuery:
-    """A PromQL range function, such as `rate`, to evaluate at several time steps.
-
-    At each step t, the function gets the samples in the time window (t - window, t]. function: name in PromQL, or
-    `instant` for the newest sample, unless it is a staleness marker. window: length in milliseconds. parameters: scalar
-    arguments of the function, such as a quantile.
-    """
-
-    function: str
-    steps: Steps
-    window: int
-    parameters: tuple[float, ...] = ()
-
-    @property
-    def duration(self) -> int:
-        """Milliseconds from the start of the first time window to the end of the last."""
-        return self.steps.last - self.steps.start + self.window
-
-    def extend(self, lookback: int, *, is_smoothed: bool) -> WindowQuery:
-        """Return the query for a selector with `anchored` or `smoothed`, whose window has the samples next to it."""
-        window = 0 if self.function == "instant" else self.window
-        before, after = lookback, lookback if is_smoothed else 0
-        return WindowQuery(
-            _EXTENDED + self.function, self.steps.offset(-after), before + window + after, (before, after)
-        )
-
-    @property
-    def plain(self) -> WindowQuery:
-        """The query without the effect of `extend`."""
-        if not self.function.startswith(_EXTENDED):
-            return self
-        before, after = map(int, self.parameters)
-        window = self.window - before - after
-        return WindowQuery(self.function.removeprefix(_EXTENDED), self.steps.offset(after), window or before)
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,7 +13,7 @@ from spanhouse_calls.resource_rollups import IS_REQUEST, RESOURCE_REQUESTS, requ
 from spanhouse_calls.sketches import Sketches
 from spanhouse_runtime.concurrently import run_both
 from spanhouse_runtime.units import MILLISECOND_NS
-from spanhouse_storage.span_columns import ENVIRONMENT_SQL
+from spanhouse_storage.semantics.span_columns import ENVIRONMENT_SQL
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.problems import query_too_large

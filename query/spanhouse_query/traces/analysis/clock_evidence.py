@@ -8,7 +8,7 @@ import math
 import re
 from typing import NamedTuple
 
-from spanhouse_storage.conventions import (
+from spanhouse_storage.semantics.conventions import (
     DESTINATION,
     HTTP_METHOD,
     HTTP_STATUS,

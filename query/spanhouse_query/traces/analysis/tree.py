@@ -6,7 +6,7 @@ from dataclasses import dataclass, field, replace
 
 import orjson
 from anyio import to_thread
-from spanhouse_storage.conventions import (
+from spanhouse_storage.semantics.conventions import (
     DESTINATION,
     HTTP_METHOD,
     HTTP_STATUS,
@@ -14,7 +14,7 @@ from spanhouse_storage.conventions import (
     RPC_STATUS,
     RPC_SYSTEM,
 )
-from spanhouse_storage.span_columns import START_NS
+from spanhouse_storage.semantics.span_columns import START_NS
 
 from spanhouse_query.filters.fields import OUTCOME
 from spanhouse_query.filters.span_filter import MAX_DURATION

@@ -5,8 +5,8 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from pydantic import BaseModel, Field
-from spanhouse_storage.frame import encode_frame
-from spanhouse_storage.span_columns import IMPLAUSIBLE_TIME
+from spanhouse_storage.ingest.frame import encode_frame
+from spanhouse_storage.semantics.span_columns import IMPLAUSIBLE_TIME
 lazy from spanhouse_native import SpanRow, read_spans
 
 from spanhouse_query.http_api.problems import body_too_large, not_found

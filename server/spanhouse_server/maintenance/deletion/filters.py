@@ -38,8 +38,8 @@ from spanhouse_query.filters.text_search import (
 from spanhouse_query.filters.trace_names import split_owner
 from spanhouse_query.filters.values import Bindings
 from spanhouse_query.http_api.problems import invalid_body
-from spanhouse_storage.client_addresses import ADDRESS_KEYS
 from spanhouse_storage.deletion.selection import NOTHING, Selection
+from spanhouse_storage.semantics.client_addresses import ADDRESS_KEYS
 
 type Filters = Mapping[str, Node]
 """The reading of a filter for each signal to which it applies."""

@@ -14,9 +14,9 @@ from opentelemetry.proto.trace.v1.trace_pb2 import Span
 from spanhouse_query.filters.ast import And, Attribute, Compare, Contains, Everything, Exists, Field, In, Node, Not, Or
 from spanhouse_query.filters.literals import SEVERITIES
 from spanhouse_query.filters.text_search import encoded_text_pattern
-from spanhouse_storage.frame import encode_frame
-from spanhouse_storage.service_names import SERVICE_KEYS, find_service
-from spanhouse_storage.span_columns import IMPLIED_FAILURE
+from spanhouse_storage.ingest.frame import encode_frame
+from spanhouse_storage.semantics.service_names import SERVICE_KEYS, find_service
+from spanhouse_storage.semantics.span_columns import IMPLIED_FAILURE
 lazy from spanhouse_native import SpanRow, read_spans
 
 _KINDS = dict(enumerate(("unspecified", "internal", "server", "client", "producer", "consumer")))

@@ -12,7 +12,7 @@ from spanhouse_collector.quarantine.entries import QuarantineDirectory, Quaranti
 from spanhouse_collector.signals import SIGNALS
 from spanhouse_query.filters.ast import Everything
 from spanhouse_query.filters.text_search import encoded_text_pattern
-from spanhouse_storage.frame import Frame, encode_frame, mentions_tenant
+from spanhouse_storage.ingest.frame import Frame, encode_frame, mentions_tenant
 
 from spanhouse_server.maintenance.deletion.filters import Filters
 from spanhouse_server.maintenance.deletion.otlp_items import Item, search

@@ -7,7 +7,7 @@ from spanhouse_collector import Collector
 from spanhouse_collector.write_ahead_log.segment import SHARDS_MARK
 from spanhouse_query.http_api.problems import conflict
 from spanhouse_storage import DataDirectory
-from spanhouse_storage.frame import SEGMENT_SUFFIX
+from spanhouse_storage.ingest.frame import SEGMENT_SUFFIX
 
 from spanhouse_server.maintenance.maintenance import Maintenance, Report
 

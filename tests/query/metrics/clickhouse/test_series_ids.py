@@ -4,7 +4,7 @@ import pytest
 from spanhouse_query.metrics.clickhouse.catalogue import read_catalogue
 from spanhouse_query.metrics.identity.identities import INITIAL_KEYS, Identities
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_storage.metric_units import RECORDED
+from spanhouse_storage.semantics.metric_units import RECORDED
 
 from tests.query.metrics.ingest import feed
 from tests.query.metrics.promql_queries import API, at, query_instant, query_value

@@ -1,7 +1,7 @@
 """The service of a metric is the one that the spans of its resource have."""
 
 import pytest
-from spanhouse_storage.service_names import find_service
+from spanhouse_storage.semantics.service_names import find_service
 
 from tests.query.metrics.identity.resources import level, send
 from tests.query.metrics.ingest import numbers

@@ -13,7 +13,8 @@ from spanhouse_query.metrics.clickhouse.points.evaluation import PointEvaluation
 from spanhouse_query.metrics.clickhouse.tier_coverage import lacks_points, rolled_up_until
 from spanhouse_query.metrics.series.matrix import Matrix
 from spanhouse_query.metrics.series.range_functions.rate import MILLISECONDS
-from spanhouse_query.metrics.series.source import Series, WindowQuery
+from spanhouse_query.metrics.series.source import Series
+from spanhouse_query.metrics.series.window_query import WindowQuery
 from spanhouse_query.store_access.reader import Reader
 
 # Data points of shorter ranges are read as fast, unless there are many series. For longer ranges, coarser rollup tiers

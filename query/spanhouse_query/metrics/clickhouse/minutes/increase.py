@@ -12,7 +12,7 @@ from spanhouse_runtime.units import MINUTE_MS
 from spanhouse_query.metrics.clickhouse.minutes.reading import Hours, MinuteRollup, Resets
 from spanhouse_query.metrics.series.arrays import Bools, Floats, Integers
 from spanhouse_query.metrics.series.range_functions.rate import MILLISECONDS, extrapolation_factor
-from spanhouse_query.metrics.series.source import WindowQuery
+from spanhouse_query.metrics.series.window_query import WindowQuery
 
 _MAX_GAP = 1.0999
 """Slightly less than the 1.1 intervals from which on Prometheus does not extrapolate to the end of the window."""

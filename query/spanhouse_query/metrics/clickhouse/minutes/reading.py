@@ -11,13 +11,14 @@ from anyio import to_thread
 from numpy.typing import NDArray
 from spanhouse_runtime.units import HOUR_MS, MINUTE_MS, round_up
 from spanhouse_storage.columns import Columns, Names, Table, blocks_of
-from spanhouse_storage.counter_resets import CounterPoint, is_reset
+from spanhouse_storage.semantics.counter_resets import CounterPoint, is_reset
 
 from spanhouse_query.metrics.clickhouse.minutes.hour_part import MINUTES_PER_HOUR, HourPart
 from spanhouse_query.metrics.clickhouse.points.columns import SERIES, Column, RowIndex
 from spanhouse_query.metrics.clickhouse.tier_coverage import lacks_points
 from spanhouse_query.metrics.series.arrays import Bools, Floats, Integers
-from spanhouse_query.metrics.series.source import Series, WindowQuery
+from spanhouse_query.metrics.series.source import Series
+from spanhouse_query.metrics.series.window_query import WindowQuery
 from spanhouse_query.store_access.reader import Reader
 
 _HOUR_COLUMNS = (

@@ -23,7 +23,8 @@ from spanhouse_query.metrics.clickhouse.points.columns import PointRange, RowInd
 from spanhouse_query.metrics.series.matrix import Matrix
 from spanhouse_query.metrics.series.range_functions import RANGE_FUNCTIONS
 from spanhouse_query.metrics.series.samples import STALE_NAN
-from spanhouse_query.metrics.series.source import Series, WindowQuery
+from spanhouse_query.metrics.series.source import Series
+from spanhouse_query.metrics.series.window_query import WindowQuery
 from spanhouse_query.store_access.reader import Reader
 
 logger = logging.getLogger(__name__)

@@ -32,7 +32,8 @@ from spanhouse_query.metrics.series.range_functions import RANGE_FUNCTIONS, appl
 from spanhouse_query.metrics.series.resolution import find_current
 from spanhouse_query.metrics.series.samples import Samples
 from spanhouse_query.metrics.series.selector import Alternatives
-from spanhouse_query.metrics.series.source import Series, WindowQuery
+from spanhouse_query.metrics.series.source import Series
+from spanhouse_query.metrics.series.window_query import WindowQuery
 from spanhouse_query.store_access.reader import Reader
 
 INSTANT_FUNCTIONS = ("instant", "timestamp")

@@ -7,7 +7,8 @@ their rows are read like raw data points.
 from collections.abc import Mapping, Sequence
 
 from spanhouse_query.metrics.clickhouse.tier_coverage import TierSlice
-from spanhouse_query.metrics.series.source import Series, WindowQuery
+from spanhouse_query.metrics.series.source import Series
+from spanhouse_query.metrics.series.window_query import WindowQuery
 
 _COLUMNS: Mapping[str, str] = {
     "metric_numbers": "value, NULL::Nullable(Float64) AS added",

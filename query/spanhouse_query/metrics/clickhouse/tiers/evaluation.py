@@ -7,7 +7,8 @@ from spanhouse_query.metrics.clickhouse.tiers.functions import TIER_FUNCTIONS, e
 from spanhouse_query.metrics.clickhouse.tiers.quantiles import BUCKETS_PER_WINDOW, evaluate_quantiles
 from spanhouse_query.metrics.series.limits import Budget
 from spanhouse_query.metrics.series.matrix import Matrix
-from spanhouse_query.metrics.series.source import Series, WindowQuery
+from spanhouse_query.metrics.series.source import Series
+from spanhouse_query.metrics.series.window_query import WindowQuery
 from spanhouse_query.store_access.reader import Reader
 
 _QUANTILE = "quantile_over_time"

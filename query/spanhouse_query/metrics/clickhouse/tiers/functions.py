@@ -6,7 +6,7 @@ from dataclasses import dataclass
 import numpy as np
 from anyio import to_thread
 from numpy.typing import NDArray
-from spanhouse_storage.counter_resets import CounterPoint, is_reset
+from spanhouse_storage.semantics.counter_resets import CounterPoint, is_reset
 
 from spanhouse_query.metrics.clickhouse.tier_coverage import TierSlice
 from spanhouse_query.metrics.clickhouse.tiers.aggregates import read_aggregates
@@ -15,7 +15,8 @@ from spanhouse_query.metrics.series.limits import Budget
 from spanhouse_query.metrics.series.matrix import Matrix
 from spanhouse_query.metrics.series.range_functions.rate import MILLISECONDS, SampledRange
 from spanhouse_query.metrics.series.samples import Samples, Windows
-from spanhouse_query.metrics.series.source import Series, WindowQuery
+from spanhouse_query.metrics.series.source import Series
+from spanhouse_query.metrics.series.window_query import WindowQuery
 from spanhouse_query.metrics.series.window_reduction import reduce_windows, sum_windows, take_values
 from spanhouse_query.store_access.reader import Reader
 

@@ -17,7 +17,8 @@ from spanhouse_query.metrics.series.limits import Budget
 from spanhouse_query.metrics.series.matrix import Matrix
 from spanhouse_query.metrics.series.quantile import quantile_of_weighted
 from spanhouse_query.metrics.series.samples import Samples, Windows
-from spanhouse_query.metrics.series.source import Series, WindowQuery
+from spanhouse_query.metrics.series.source import Series
+from spanhouse_query.metrics.series.window_query import WindowQuery
 from spanhouse_query.metrics.series.window_reduction import expand_windows
 from spanhouse_query.services.percentiles import SKETCH_ERROR
 from spanhouse_query.store_access.reader import Reader

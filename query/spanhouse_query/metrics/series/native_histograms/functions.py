@@ -4,7 +4,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 
 import numpy as np
-from spanhouse_storage.counter_resets import CounterPoint, has_new_start
+from spanhouse_storage.semantics.counter_resets import CounterPoint, has_new_start
 
 from spanhouse_query.metrics.series.arrays import Bools, Floats, Integers
 from spanhouse_query.metrics.series.native_histograms.arithmetic import (
@@ -18,7 +18,7 @@ from spanhouse_query.metrics.series.range_functions import apply_range_function
 from spanhouse_query.metrics.series.range_functions.extended import ExtendedWindows
 from spanhouse_query.metrics.series.range_functions.rate import MILLISECONDS, SampledRange
 from spanhouse_query.metrics.series.samples import Samples, Windows
-from spanhouse_query.metrics.series.source import WindowQuery
+from spanhouse_query.metrics.series.window_query import WindowQuery
 from spanhouse_query.metrics.series.window_reduction import count_flags, expand_ranges, take_values
 from spanhouse_query.store_access import compute_budget
 

@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 
 import numpy as np
-from spanhouse_storage.counter_resets import CounterPoint, is_reset
+from spanhouse_storage.semantics.counter_resets import CounterPoint, is_reset
 
 from spanhouse_query.metrics.series.arrays import Bools, Floats, Integers
 from spanhouse_query.metrics.series.samples import Samples, Windows

@@ -3,8 +3,8 @@
 import anyio
 import numpy as np
 from spanhouse_runtime.units import MINUTE_S, SECOND_NS
-from spanhouse_storage.client_addresses import ADDRESS_KEYS
-from spanhouse_storage.span_columns import HAS_FAILED, IS_ENTRY
+from spanhouse_storage.semantics.client_addresses import ADDRESS_KEYS
+from spanhouse_storage.semantics.span_columns import HAS_FAILED, IS_ENTRY
 
 from spanhouse_query.metrics.series import Labels
 from spanhouse_query.metrics.unusual.confirmation.lookup import DETECTION, Lookup, Suspect, Totals

@@ -6,8 +6,8 @@ from typing import Any
 
 import anyio
 from spanhouse_runtime.units import DAY_S, HOUR_S, MINUTE_S, SECOND_NS
-from spanhouse_storage.conventions import CLIENT_ADDRESS
-from spanhouse_storage.span_columns import HAS_FAILED, IS_ENTRY, first_attribute
+from spanhouse_storage.semantics.conventions import CLIENT_ADDRESS
+from spanhouse_storage.semantics.span_columns import HAS_FAILED, IS_ENTRY, first_attribute
 
 from spanhouse_query.errors.exceptions import GROUP_ID, read_groups
 from spanhouse_query.errors.states import read_states

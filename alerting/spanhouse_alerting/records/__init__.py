@@ -1,0 +1,1 @@
+"""What alerting stores, and the current records of a tenant."""

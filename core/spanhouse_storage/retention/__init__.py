@@ -1,0 +1,1 @@
+"""Deletion of data by its age, and its move to cold storage."""
