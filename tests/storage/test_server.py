@@ -13,8 +13,8 @@ from spanhouse_storage import (
     StoreUnavailable,
     migrate,
     open_store,
-    server,
 )
+from spanhouse_storage.engine import server
 from spanhouse_storage.engine.server import ServerEngine, receive_timeout
 
 from tests.clickhouse_front.process import running_front

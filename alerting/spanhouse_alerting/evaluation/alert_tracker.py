@@ -141,10 +141,10 @@ class AlertTracker:
         rule = observation.job.rule
         alerts = {key: self._alerts[key] for key in self._list_keys(rule) if self._may_change(key, rule)}
         new_series = {key: output.labels for key, output in outputs.items() if key not in alerts}
-        done = set()
+        done: set[str] = set()
 
         def advance(key: str, coverage: Coverage, series_keys: Sequence[str]) -> None:
-            rows = np.max([outputs[series_key].rows for series_key in series_keys], axis=0)
+            rows = np.stack([outputs[series_key].rows for series_key in series_keys]).max(axis=0)
             self._advance(key, Output(alerts[key].labels, rows), observation)
             if self._alerts[key].coverage != coverage:
                 self.add(key, replace(self._alerts[key], coverage=coverage))

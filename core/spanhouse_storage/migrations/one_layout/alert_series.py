@@ -12,7 +12,7 @@ from typing import Any
 
 from spanhouse_storage.migrations.one_layout.alerting_records import encode, read_current
 from spanhouse_storage.migrations.upgrade import Upgrade
-from spanhouse_storage.rows import insert_rows
+from spanhouse_storage.rows import ColumnTypes, insert_rows
 from spanhouse_storage.semantics.span_columns import ENVIRONMENT_SQL
 
 type _Labels = Mapping[str, str]
@@ -45,7 +45,7 @@ async def cover_series(upgrade: Upgrade) -> None:
             series += [labels for labels in candidates if labels not in (alert["labels"], *series)]
         alert["coverage"] = {"series": series} if series else None
         rows.append({**row, "body": encode(alert), "version": row["version"] + 1})
-    types = {"batch": "UInt64", "epoch": "UInt64", "is_confirmed": "Bool"}
+    types: ColumnTypes = {"batch": "UInt64", "epoch": "UInt64", "is_confirmed": "Bool"}
     await insert_rows(upgrade.pool, "alert_changes", rows, types)
     await upgrade.wait_for_replicas("alert_changes")
 

@@ -19,13 +19,13 @@ from spanhouse_query.filters.ast import (
     Compare,
     Exists,
     Field,
-    FieldName,
     Node,
     Not,
     Operator,
     Or,
     Scope,
 )
+from spanhouse_query.filters.fields import FieldName
 from spanhouse_query.filters.literals import BOOLEANS, ORDER, TRACEQL_TYPES, Literal
 from spanhouse_query.http_api.problems import Problem, invalid_parameter, not_implemented
 

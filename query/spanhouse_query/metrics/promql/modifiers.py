@@ -25,10 +25,12 @@ _SELECTOR = re.compile(
     """,
     re.VERBOSE | re.IGNORECASE,
 )
-# Strings are matched too, so that the search skips them.
-_PRINTED_MARKER = re.compile(
-    rf'"(?:[^"\\]|\\.)*+"|(?P<before>[{{,] ?){MODIFIER_LABEL}!="(?P<modifier>\w+)"\}}(?P<range>\[\w+\])?'
+_PRINTED_STRING = r'"(?:[^"\\]|\\.)*+"'
+# Other strings are matched too, so that the search skips them.
+_PRINTED_MATCHERS = re.compile(
+    rf'{_PRINTED_STRING}|\{{(?P<matchers>(?:{_PRINTED_STRING}|[^"}}])*+)\}}(?P<range>\[\w+\])?'
 )
+_PRINTED_MARKER = re.compile(rf'\b{MODIFIER_LABEL}!="(?P<modifier>\w+)",?')
 
 
 def mark_modifiers(text: str, syntax: str) -> str:
@@ -78,9 +80,9 @@ def format_expression(tree: nodes.Expr) -> str:
     """Return the text of an expression, with its modifiers as users write them."""
 
     def restore(match: re.Match[str]) -> str:
-        if not match["modifier"]:
+        if not (marker := _PRINTED_MARKER.search(match["matchers"] or "")):
             return match[0]
-        closing_brace = "" if match["before"] == "{" else "}"
-        return f"{closing_brace}{match['range'] or ''} {match['modifier']}"
+        matchers = match["matchers"].replace(marker[0], "").rstrip(",")
+        return f"{matchers and f'{{{matchers}}}'}{match['range'] or ''} {marker['modifier']}"
 
-    return _PRINTED_MARKER.sub(restore, tree.prettify())
+    return _PRINTED_MATCHERS.sub(restore, tree.prettify())

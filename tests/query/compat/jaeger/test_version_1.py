@@ -218,7 +218,7 @@ def test_large_trace_is_complete_and_in_order(service, tenant):
     ("parameters", "words"),
     [
         ({}, "'service' is required"),
-        ({"service": "web", "limit": "0"}, "limit"),
+        ({"service": "web", "limit": "-1"}, "limit"),
         ({"service": "web", "minDuration": "5 parsecs"}, "minDuration"),
         ({"service": "web", "tags": "error"}, "JSON object"),
         ({"service": "web", "start": "2", "end": "1"}, "earlier"),

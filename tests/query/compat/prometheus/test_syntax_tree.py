@@ -7,6 +7,7 @@ PATH = "/prometheus/api/v1/parse_query"
 
 def test_call_has_its_signature_and_arguments(service):
     selector = {"type": "matrixSelector", "name": "up", "matchers": [{"type": "=", "name": "__name__", "value": "up"}]}
+    selector |= {"anchored": False, "smoothed": False}
 
     assert service.get(PATH, {"query": "rate(up[5m] @ 1.5)"})["data"] == {
         "type": "call",
