@@ -2,11 +2,13 @@
 
 `ingest_us` is the CPU time of `spanhouse up` for each item until all are stored and merged, and `with_rules_us` that
 with the rules. `rules_us` is that of the rules alone, which varies less. Each is the least of the rounds.
+With `--default`, the masking of credentials takes the place of the rules. Otherwise it is off.
 `ratio` is the median of the rounds' ratios. The workload `geo` has only that action, and one of 10,000 addresses in
 each span of `mesh`.
 
     python -m benchmarks.bench_privacy
     python -m benchmarks.bench_privacy --workload geo
+    python -m benchmarks.bench_privacy --default
 """
 
 from __future__ import annotations
@@ -69,6 +71,7 @@ def main() -> None:
     parser.add_argument("--items", type=int, default=1_000_000, help="in each round")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--workload", choices=_WORKLOAD_RULES, help="by default all")
+    parser.add_argument("--default", action="store_true", help="measure the default instead of rules")
     parser.add_argument("--save", type=Path, help="save the results to this file")
     options = parser.parse_args()
     result = environment() | {"items": options.items, "rounds": options.rounds}
@@ -77,31 +80,33 @@ def main() -> None:
         (directory / "key").write_bytes(_KEY)
         for workload in [options.workload] if options.workload else _WORKLOAD_RULES:
             (directory / "privacy.yaml").write_text(_WORKLOAD_RULES[workload])
-            result[workload] = _compare(directory, workload, options.items, options.rounds)
+            result[workload] = _compare(directory, workload, options.items, options.rounds, options.default)
             log_progress(f"{workload}: {result[workload]}")
     print(json.dumps(result, indent=2))
     if options.save:
         write_result(options.save, result)
 
 
-def _compare(directory: Path, workload: str, items: int, rounds: int) -> dict[str, float]:
+def _compare(directory: Path, workload: str, items: int, rounds: int, is_default: bool) -> dict[str, float]:
     signal = "logs" if workload.endswith("logs") else "traces"
     if signal == "logs":
         requests = create_log_requests(items, None)
     else:
         scenario = Scenario("mesh" if workload == "geo" else workload, "SDK")
         requests = take(scenario.stream(min(_SPAN_CYCLE, items)), items)
-    flags = [f"--privacy-file={directory / 'privacy.yaml'}", f"--privacy-key-file={directory / 'key'}"]
+    flags = ["--privacy=off", f"--privacy-file={directory / 'privacy.yaml'}", f"--privacy-key-file={directory / 'key'}"]
     geo_file = None
     if workload == "geo":
         path = directory / "geo.mmdb"
         requests = _add_addresses(requests, _write_cities(path))
         flags.append(f"--privacy-geo-file={path}")
         geo_file = GeoFile(path)
-    policy = PrivacyPolicy(directory / "privacy.yaml", key=_KEY, geo_file=geo_file)
+    policy = PrivacyPolicy(directory / "privacy.yaml", key=_KEY, geo_file=geo_file, masks_credentials=False)
+    if is_default:
+        flags, policy = [], PrivacyPolicy()
     times = [
         (
-            _measure_server(signal, requests),
+            _measure_server(signal, requests, "--privacy=off"),
             _measure_server(signal, requests, *flags),
             _measure_rules(signal, requests[:_SAMPLE_REQUESTS], policy),
         )
@@ -156,7 +161,7 @@ def _measure_server(signal: str, requests: Sequence[Request], *flags: str) -> fl
 
 
 def _measure_rules(signal: str, requests: Sequence[Request], policy: PrivacyPolicy) -> float:
-    (rewriter,) = policy.rewriters("default")
+    (rewriter,) = policy.steps("default")
     rewriter.rewrite(SIGNALS[signal], requests[0].body)
     start = time.thread_time()
     for request in requests:

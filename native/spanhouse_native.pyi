@@ -4,7 +4,7 @@ All functions accept any bytes. They raise ValueError for input that is not prot
 protobuf allows but no library writes, such as groups.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import final
 
 VERSION: str
@@ -163,3 +163,14 @@ class PrivacyRewriter:
         self, request_type: int, body: bytes, censor: object, suffix_key: bytes, has_series: bool, locate: object
     ) -> tuple[bytes, list[int]]:
         """Return a valid request after the rules, the same object if they change nothing, and the hits by counter."""
+
+@final
+class SuspectFinder:
+    """Finds the fields of requests that match a keyword and `suspect` in lower case. Thread-safe.
+
+    children: for each type of message, the indexes of the types in it by the number of their field.
+    """
+
+    def __new__(cls, children: list[dict[int, int]], keywords: list[str], suspect: str) -> SuspectFinder: ...
+    def replace(self, request_type: int, request: bytes, replace: Callable[[int, int, bytes], bytes]) -> bytes:
+        """Return a request with `replace(type, number, content)` in these fields; the same object if none changes."""

@@ -221,7 +221,10 @@ mod spanhouse_native {
     };
 
     #[pymodule_export]
-    use super::{privacy::PrivacyRewriter, traces::SpanRow};
+    use super::{
+        privacy::{PrivacyRewriter, SuspectFinder},
+        traces::SpanRow,
+    };
 
     #[pymodule_export]
     const VERSION: &str = env!("CARGO_PKG_VERSION");

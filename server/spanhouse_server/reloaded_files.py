@@ -67,6 +67,7 @@ def _load_privacy(settings: Settings, *, for_collector: bool) -> PrivacyPolicy:
         return PrivacyPolicy(
             settings.privacy_file,
             is_strict=settings.privacy == "strict",
+            masks_credentials=settings.privacy != "off",
             key=key,
             suffix_key_path=key_path,
             geo_file=geo_file,

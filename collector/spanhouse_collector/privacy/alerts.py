@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from opentelemetry.proto.common.v1.common_pb2 import AnyValue, KeyValue
 
 from spanhouse_collector.privacy.actions import create_hash
+from spanhouse_collector.privacy.credential_mask import CredentialMask
 from spanhouse_collector.privacy.messages import MessageCensor
 from spanhouse_collector.privacy.policy import PrivacyPolicy
 from spanhouse_collector.privacy.repeats import mask_repeats, select_texts
@@ -20,11 +21,12 @@ def censor_alert(
     policy: PrivacyPolicy, tenant: str, labels: Texts, annotations: Texts, url: str, *, is_only_server: bool = True
 ) -> tuple[Texts, Texts, str]:
     """Return the labels, annotations and generator URL of an alert after a tenant's rules for attributes."""
-    if not (rewriters := policy.rewriters(tenant)):
+    if not (steps := policy.steps(tenant)):
         return labels, annotations, url
     # All servers that can receive an alert must give it the same labels, so they cannot each use a random key.
-    key = policy.suffix_key.read() if is_only_server or policy.key else b""
-    censors = [MessageCensor(rewriter.rules, key) for rewriter in rewriters]
+    has_own_key = is_only_server and policy.rewriters(tenant)
+    key = policy.suffix_key.read() if has_own_key or policy.key else b""
+    censors = [step if isinstance(step, CredentialMask) else MessageCensor(step.rules, key) for step in steps]
     new_labels = _censor(censors, labels)
     new_labels |= {name: policy.scrub(tenant, labels[name]) for name in _ROUTING_LABELS if name in labels}
     if new_labels != labels:
@@ -36,7 +38,7 @@ def censor_alert(
     return new_labels, new_annotations, url and _censor(censors, {"generatorURL": url}).get("generatorURL", "")
 
 
-def _censor(censors: list[MessageCensor], texts: Texts) -> dict[str, str]:
+def _censor(censors: list[MessageCensor | CredentialMask], texts: Texts) -> dict[str, str]:
     attributes = [KeyValue(key=name, value=AnyValue(string_value=text)) for name, text in texts.items()]
     for censor in censors:
         attributes = [attribute for attribute in attributes if censor.attribute(attribute)]

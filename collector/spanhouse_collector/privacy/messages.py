@@ -11,7 +11,7 @@ from spanhouse_collector.privacy.values import Censor, Members, is_impersonal
 
 _VALUE_FIELDS = {str: "string_value", bool: "bool_value", int: "int_value", float: "double_value", bytes: "bytes_value"}
 # The attributes that name services, instances and other nodes of the map.
-_NODE_KEYS = frozenset(
+NODE_KEYS = frozenset(
     {"service.name", "service.namespace", "service.instance.id", "host.name", "host.id", "peer.id", "server.address"}
     | {*SERVER_SERVICE, *CLIENT_SERVICE, *DB_NAMESPACE, "messaging.destination.name", "messaging.consumer.group.name"}
 )
@@ -30,12 +30,12 @@ class MessageCensor(Censor):
 
         is_label: it identifies a series. is_of_call: the peer of its span is a server, which the map must name.
         """
-        key, value = attribute.key, _read(attribute.value)
+        key, value = attribute.key, read_value(attribute.value)
         steps = self.rules.for_attribute(key)
         if is_of_call and key in _PEER_KEYS and isinstance(value, str) and is_dropped_by_preset(steps):
             return True
         # With other rules, a user asks for equal values.
-        stays_distinct = (is_label or key in _NODE_KEYS) and all(
+        stays_distinct = (is_label or key in NODE_KEYS) and all(
             rule.is_preset or rule.action in ("keep", "scrub") for rule in steps
         )
         if not self.drops(steps, value):
@@ -47,7 +47,7 @@ class MessageCensor(Censor):
         if result is not value and result != value:
             if stays_distinct and isinstance(result, str):
                 result = f"{result}~{self._hash(value)}"
-            _write(attribute.value, result)
+            write_value(attribute.value, result)
         if self.rules.scrubbing and (new_key := self.scalar(key, self.rules.scrubbing)) != key:
             attribute.key = new_key
         return True
@@ -57,10 +57,10 @@ class MessageCensor(Censor):
         steps = self.rules.for_attribute("body")
         if self.drops(steps):
             return False
-        value = _read(body)
+        value = read_value(body)
         result = self.value(None, value, steps, "body")
         if result is not value and result != value:
-            _write(body, result)
+            write_value(body, result)
         return True
 
     def text(self, name: str, text: str) -> str:
@@ -73,7 +73,7 @@ class MessageCensor(Censor):
     def _list_personal_texts(self, record: Any) -> list[str]:
         """Return the values of the attributes that the preset or `geo` will drop from a log record."""
         attributes = (item for item in record.attributes if masks_repeats(self.rules.for_attribute(item.key)))
-        values = (_read(attribute.value) for attribute in attributes)
+        values = (read_value(attribute.value) for attribute in attributes)
         return select_texts(value for value in values if not is_impersonal(value))
 
     def _mask_repeats(self, record: Any, texts: list[str]) -> None:
@@ -82,24 +82,24 @@ class MessageCensor(Censor):
             record.body.string_value = mask_repeats(message, texts)
 
 
-def _read(message: Any) -> Any:
+def read_value(message: Any) -> Any:
     kind = message.WhichOneof("value")
     if kind == "array_value":
-        return [_read(item) for item in message.array_value.values]
+        return [read_value(item) for item in message.array_value.values]
     if kind == "kvlist_value":
-        return Members((member.key, _read(member.value)) for member in message.kvlist_value.values)
+        return Members((member.key, read_value(member.value)) for member in message.kvlist_value.values)
     return getattr(message, kind) if kind in _VALUE_FIELDS.values() else None
 
 
-def _write(message: Any, value: Any) -> None:
+def write_value(message: Any, value: Any) -> None:
     message.Clear()
     if isinstance(value, Members):
         message.kvlist_value.SetInParent()
         for key, member in value:
-            _write(message.kvlist_value.values.add(key=key).value, member)
+            write_value(message.kvlist_value.values.add(key=key).value, member)
     elif isinstance(value, list):
         message.array_value.SetInParent()
         for item in value:
-            _write(message.array_value.values.add(), item)
+            write_value(message.array_value.values.add(), item)
     elif value is not None:
         setattr(message, _VALUE_FIELDS[type(value)], value)

@@ -4,6 +4,7 @@ import logging
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from functools import lru_cache, partial
 from pathlib import Path
 
 from spanhouse_runtime.config_file import InvalidFile
@@ -12,11 +13,14 @@ from spanhouse_runtime.tenant import DEFAULT_TENANT, OWN_TENANT
 
 from spanhouse_collector.config import EVERY_OTHER
 from spanhouse_collector.privacy import actions
+from spanhouse_collector.privacy.credential_mask import CredentialMask
+from spanhouse_collector.privacy.credentials import mask_credentials
 from spanhouse_collector.privacy.geo import GeoFile
 from spanhouse_collector.privacy.parser import parse_rules, parse_tenants
 from spanhouse_collector.privacy.review import review_rules
 from spanhouse_collector.privacy.rewriting import Rewriter
 from spanhouse_collector.privacy.rules import Rule, Rules
+from spanhouse_collector.privacy.schema import TEXT_NAMES
 from spanhouse_collector.privacy.suffix_key import SuffixKey
 
 logger = logging.getLogger(__name__)
@@ -44,12 +48,14 @@ class PrivacyPolicy(ReloadableFile):
         path: Path | None = None,
         *,
         is_strict: bool = False,
+        masks_credentials: bool = True,
         key: bytes | None = None,
         suffix_key_path: Path | None = None,
         geo_file: GeoFile | None = None,
     ) -> None:
         self.key = key
         self.geo_file = geo_file
+        self.masks_credentials = masks_credentials
         self.suffix_key = SuffixKey(key, suffix_key_path)
         preset = parse_rules(_read(_STRICT), "strict", None) if is_strict else []
         self._preset = [replace(rule, is_preset=True) for rule in preset]
@@ -70,10 +76,16 @@ class PrivacyPolicy(ReloadableFile):
             rewriters.append(_DROP_SEARCHES)
         return list(filter(None, (*rewriters, self._saved.get(tenant))))
 
+    def steps(self, tenant: str, *, is_metrics: bool = False) -> Sequence[Rewriter | CredentialMask]:
+        """Return all that changes a tenant's data, in order: its rules, and the masking of credentials."""
+        rewriters = self.rewriters(tenant, is_metrics=is_metrics)
+        return _add_credential_masks(tuple(rewriters), self.key or b"") if self.masks_credentials else rewriters
+
     def scrub(self, tenant: str, text: str) -> str:
-        """Replace the secrets in a text if a tenant has a rule with `scrub`."""
+        """Replace the credentials in a text, and other secrets if a tenant has a rule with `scrub`."""
         is_scrubbing = any(rewriter.rules.scrubbing for rewriter in self.rewriters(tenant))
-        return str(actions.scrub(text)) if is_scrubbing else text
+        text = str(actions.scrub(text)) if is_scrubbing else text
+        return mask_credentials(text) if self.masks_credentials else text
 
     def warnings(self, tenant: str) -> list[str]:
         """Return the probable mistakes in the file that concern a tenant. They name no other tenant."""
@@ -113,6 +125,21 @@ class PrivacyPolicy(ReloadableFile):
         self._own_metrics = self._create_rewriter(sections[OWN_TENANT]) if sections.get(OWN_TENANT) else None
         self._configured = {tenant: self._create_rewriter(rules) if rules else None for tenant, rules in lists.items()}
         return {"rules": sum(map(len, sections.values()))}
+
+
+@lru_cache(maxsize=64)
+def _add_credential_masks(rewriters: tuple[Rewriter, ...], key: bytes) -> tuple[Rewriter | CredentialMask, ...]:
+    """Mask credentials last, so that conditions and hashes get them as sent. But `truncate` could disguise them."""
+    rule_lists = [rewriter.rules for rewriter in rewriters]
+    steps = (*rewriters, CredentialMask(key, rule_lists))
+    if any(rule.action == "truncate" for rules in rule_lists for rule in rules.rules):
+        return (CredentialMask(key, covers=partial(_is_truncated, rule_lists)), *steps)
+    return steps
+
+
+def _is_truncated(rule_lists: Sequence[Rules], name: str) -> bool:
+    steps = (rules.for_text(name) if name in TEXT_NAMES else rules.for_attribute(name) for rules in rule_lists)
+    return any(rule.action == "truncate" for rules in steps for rule in rules)
 
 
 def _review_sections(sections: dict[str, list[Rule]]) -> tuple[dict[str, list[Rule]], dict[str, list[str]]]:

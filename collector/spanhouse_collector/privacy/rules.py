@@ -29,7 +29,7 @@ _MATCH_NOTHING = "(?!)"
 _MAX_CACHED_KEYS = 10_000
 _MAX_CACHED_LENGTH = 512
 # Results are matched with the definitions of checks by these attributes, so `scrub` leaves them.
-_CHECK_KEYS = frozenset(
+CHECK_KEYS = frozenset(
     {"check.name", "check.step", "check.location", "check.fingerprint", "check.digest", "spanhouse.agent.location"}
 )
 
@@ -94,7 +94,7 @@ class Rules:
             if is_locating(steps):
                 matches = [any(map(rule.expression.match, names)) for rule in self._geo_names]
                 steps = (replace(steps[-1], rank=matches.index(True)),)
-            if key in _CHECK_KEYS and not in_body:
+            if key in CHECK_KEYS and not in_body:
                 steps = _without_scrubbing(steps) or (Rule(action="keep", origin="checks"),)
             if len(self._steps) >= _MAX_CACHED_KEYS:
                 self._steps.clear()

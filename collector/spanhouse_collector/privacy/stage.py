@@ -6,6 +6,8 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
+from spanhouse_collector.privacy.credentials import mask_credentials
+from spanhouse_collector.privacy.rewriting import Rewriter
 from spanhouse_collector.signals import METRICS, Arrival, OtlpSignal
 from spanhouse_collector.validation.request import ValidRequest
 
@@ -33,7 +35,7 @@ class PrivacyStage:
 
     def apply(self, signal: OtlpSignal, tenant: str, request: ValidRequest, arrival: Arrival) -> ValidRequest:
         """Return a request after the rules. Items that they drop count neither as accepted nor as rejected."""
-        rewriters = self._policy.rewriters(tenant, is_metrics=signal is METRICS) if self._policy else ()
+        rewriters = self._policy.steps(tenant, is_metrics=signal is METRICS) if self._policy else ()
         if not rewriters:
             return request
         parts = []
@@ -41,7 +43,8 @@ class PrivacyStage:
             for rewriter in rewriters:
                 body, hits, has_fewer_items = rewriter.rewrite(signal, body)
                 self._count(tenant, hits)
-                if self._policy and hits and signal is METRICS and _SUFFIX.search(body):
+                has_keyed_suffixes = hits and signal is METRICS and isinstance(rewriter, Rewriter)
+                if self._policy and has_keyed_suffixes and _SUFFIX.search(body):
                     self._report_key(self._policy.suffix_key.read())
                 if has_fewer_items:
                     result = signal.validate(body, arrival)
@@ -52,7 +55,7 @@ class PrivacyStage:
     def without_quotations(self, message: str) -> str:
         """Cut a message about an invalid request where it quotes it, because no rule has seen that text."""
         if not self.has_rules:
-            return message
+            return mask_credentials(message) if self._policy and self._policy.masks_credentials else message
         return _QUOTATION.sub(lambda match: match["example"] or "[hidden by privacy rules]", message)
 
     def _report_key(self, key: bytes) -> None:

@@ -31,7 +31,7 @@ type Place = Literal["attribute", "body", "line"]
 MAX_DEPTH = 32  # of nested values; deeper ones are masked
 _LINE_DEPTH = 4  # what a line within a line counts, because each is read again
 _MAX_PREFIX = 256  # characters of a map's key that are repeated in those of its members
-_COLOR = re.compile(r"(?:\x1b|(?<!\\)\\++u001[bB])(?:\[[0-9;:?]*+[A-Za-z]|\(B)|\x1b\]8;[^\x1b\x07]*+(?:\x07|\x1b\\)")
+COLOR = re.compile(r"(?:\x1b|(?<!\\)\\++u001[bB])(?:\[[0-9;:?]*+[A-Za-z]|\(B)|\x1b\]8;[^\x1b\x07]*+(?:\x07|\x1b\\)")
 # Container runtimes write a time, the stream and a letter before the line.
 _JSON_PREFIX = re.compile(r"(?:[0-9][0-9T:.Z+-]*+ std(?:out|err) [FP] ){0,2}\ufeff?[ \t\r\n]*+(?=\{)")
 
@@ -116,7 +116,7 @@ class Censor:
                 return self._line(text.decode(), depth).encode()
         if not isinstance(text, str):
             return text
-        text = _COLOR.sub("", text)  # as ingest does later
+        text = COLOR.sub("", text)  # as ingest does later
         if not self.rules.has_member_rules:
             return text
         if prefix := _JSON_PREFIX.match(text):

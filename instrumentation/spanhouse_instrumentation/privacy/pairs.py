@@ -45,8 +45,13 @@ FindChange = Callable[[str], "tuple[Change, bool] | None"]
 """Returns the change for a name, and whether it leaves placeholders."""
 
 
-def change_pairs(text: str, find_change: FindChange, *, removes: bool = False) -> str:
-    """Change the values of pairs. removes: whether dropped pairs of JSON and logfmt vanish, or are only masked."""
+def change_pairs(
+    text: str, find_change: FindChange, *, removes: bool = False, skips: Callable[[re.Match[str]], bool] | None = None
+) -> str:
+    """Change the values of pairs. removes: whether dropped pairs of JSON and logfmt vanish, or are only masked.
+
+    skips: gets the match of a name and its sign, and returns whether the search goes on within the value instead.
+    """
     if "=" not in text and "{" not in text and '"' not in text:
         return text
     parts: list[str] = []
@@ -62,7 +67,9 @@ def change_pairs(text: str, find_change: FindChange, *, removes: bool = False) -
             continue
         name = f"{parents[-1]}.{key}" if parents and parents[-1] else key
         change, keeps_placeholders = find_change(name) or find_change(key) or (None, False)
-        if change is None or (keeps_placeholders and is_placeholder(text, pair.start(), start)):
+        if change is None or (skips and skips(pair)):
+            continue
+        if keeps_placeholders and is_placeholder(text, pair.start(), start):
             continue
         position = _find_end(pair)
         raw = text[start:position]

@@ -9,6 +9,7 @@ mod geo;
 mod lines;
 mod messages;
 mod pairs;
+mod suspects;
 mod values;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -23,6 +24,7 @@ use sha2::Sha256;
 use self::actions::{Action, Step, Steps};
 use self::conditions::ItemRule;
 use self::geo::{Location, LocationCache};
+pub use self::suspects::SuspectFinder;
 use crate::error::Error;
 
 const MAX_CACHED_KEYS: usize = 10_000;

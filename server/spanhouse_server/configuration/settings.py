@@ -300,10 +300,11 @@ class Settings:
         "to the spans that arrive from then on, in all tenants.",
     )
     privacy: str = INGEST.option(
-        types.choice("off", "strict"),
-        "off",
-        "`strict` removes user ids, client addresses, emails, cookies, authorization headers and tokens in URLs from "
-        "received data, before it is written to disk.",
+        types.choice("credentials", "strict", "off"),
+        "credentials",
+        "What is removed from received data before it is written to disk. `credentials` masks passwords, tokens, "
+        "cookies and authorization headers. `strict` also removes user ids, client addresses and emails. With `off`, "
+        "only your own rules apply.",
     )
     privacy_file: Path | None = INGEST.option(
         types.READABLE_FILE,
