@@ -17,11 +17,11 @@ from spanhouse_collector.privacy.scrubbing import UNPAIRED_SECRETS, change_strin
 type Test = Callable[[str], bool]
 type Exemption = Callable[[str, str], bool]
 
-TOKEN = "[token]"
+TOKEN = "[token]"  # noqa: S105
 _MAX_NAME_LENGTH = 64  # of the end of a name, which says what its value is
 _MIN_TOKEN_LENGTH = 16  # where only the look of a value tells, because shorter ids and codes look random too
 
-_PASSWORD = "passw(?:or)?d|passphrase|pwd"
+_PASSWORD = "passw(?:or)?d|passphrase|pwd"  # noqa: S105
 _KEY = "(?:api|access|account|app|auth|encryption|license|master|private|secret|signing|subscription)[ ._-]?key"
 _ISSUED = "(?:access|api|auth|bearer|[cx]srf|refresh|security|session)[ ._-]?token|(?:api|app|client)[ ._-]?secret"
 _NAME = f"{_PASSWORD}|{_KEY}|token|secret|authorization|cookies?|credentials?|jwt|jsessionid|phpsessid"
@@ -169,7 +169,8 @@ def _mask_password(match: re.Match[str]) -> str:
 
 def _mask_after_names(text: str) -> str:
     """Mask the values that follow their names in other ways than `change_pairs` knows."""
-    parts, copy_start = [], 0
+    parts: list[str] = []
+    copy_start = 0
     for name_end in _NAME_END.finditer(text.translate(_ASCII_LOWER)):
         match = _OTHER_VALUE.match(text, name_end.end()) or _PROSE_VALUE.match(text, name_end.end())
         if name_end.start() < copy_start or match is None:

@@ -131,7 +131,7 @@ class PrivacyPolicy(ReloadableFile):
 def _add_credential_masks(rewriters: tuple[Rewriter, ...], key: bytes) -> tuple[Rewriter | CredentialMask, ...]:
     """Mask credentials last, so that conditions and hashes get them as sent. But `truncate` could disguise them."""
     rule_lists = [rewriter.rules for rewriter in rewriters]
-    steps = (*rewriters, CredentialMask(key, rule_lists))
+    steps: tuple[Rewriter | CredentialMask, ...] = (*rewriters, CredentialMask(key, rule_lists))
     if any(rule.action == "truncate" for rules in rule_lists for rule in rules.rules):
         return (CredentialMask(key, covers=partial(_is_truncated, rule_lists)), *steps)
     return steps
