@@ -30,9 +30,10 @@ _PARAMETER = "key|code|sig|signature|session|sessionid|sid|ticket|otp|appid|saml
 _VENDOR = r"gh[opsur]_|github_pat_|glpat-|xox[abeprs]-|[rs]k_live_|sk_test_|sk-"
 
 KEYWORDS = [
-    "token|secret|pass|pwd|cookie|auth|credential|jwt|bearer|basic|eyj|identified|spanhouse_|thin:"
-    rf"|key|code=|sig=|signature|session|sid=|ticket=|otp=|appid=|samlresponse|\\u00[34]|{_VENDOR}",
-    "@",  # by itself, because the search for several texts is only fast if all are longer
+    "token|secret|pass|pwd|cookie|auth|credential|jwt|bearer|basic|eyj|identified|sessid|spanhouse_|thin:"
+    "|key|code=|sig=|signature|session=|sessionid|sid=|ticket=|otp=|appid=|samlresponse"
+    rf"|@tcp|@unix|:\\/|:\\\\|\\u00[34]|{_VENDOR}",
+    r"://[^\s@]*@",  # by itself, because the search is much faster for plain texts
 ]
 """Each serialized field with a credential matches one of these in lower case, and also `SUSPECT`."""
 SUSPECT = "|".join(
