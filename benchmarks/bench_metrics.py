@@ -26,7 +26,6 @@ from typing import Any
 import anyio
 from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportMetricsServiceRequest
 from opentelemetry.proto.metrics.v1.metrics_pb2 import HistogramDataPoint, Metric
-from spanhouse_collector.exporter.series_limits import RefusedPoints
 from spanhouse_collector.signals import METRICS, Arrival
 from spanhouse_collector.validation.request import validate_request
 from spanhouse_server.process_tuning import tune_allocator
@@ -99,7 +98,6 @@ def _validate(bodies: list[bytes]) -> None:
 def _insert(store: Store, segment: Path) -> None:
     """Run the statements that the exporter runs for a segment."""
     store.insert_segment(segment, uuid.uuid4().hex, METRICS.storage_signal)
-    RefusedPoints(METRICS, store).subtract_from(_POINTS)
 
 
 def _summarize_ingest(validation: float, insert: float, insert_of_one_request: float) -> dict[str, float]:

@@ -23,6 +23,10 @@ class TraceCounts:
     """Protobuf messages of all types except attribute values."""
     values: int
     """Attribute values, and the messages in them."""
+    shortened: int
+    """Values and lists that are stored in part."""
+    repeated_bytes: int
+    """The size of the text that is stored for each item, although the request has it once, such as a scope."""
 
 def check_traces(body: bytes, too_old_start: int, too_old_end: int) -> TraceCounts:
     """Validate an ExportTraceServiceRequest. Spans that start between the two unix nanoseconds count as too old."""
@@ -37,14 +41,17 @@ def convert_traces(
     budgets: NameBudgets | None = None,
     roles: Sequence[tuple[str, str]] = (),
     weight_attribute: str | None = None,
+    retention: int = 0,
 ) -> list[list[tuple[str, bytes]]]:
     """Return for each shard the tables and blocks of a WAL segment, in the order in which they must be inserted.
 
     A trace belongs to the shard `jumpConsistentHash(cityHash64(trace_id), shards)`. Raises MemoryError if the
-    scopes and the names of services, which are stored for each span, take more than 64 MiB.
+    scopes and the names of services, which are stored for each span, take more than 64 MiB, or 256 MiB in one request.
 
     budgets: those of the earlier segments. They change the names in the block of `red_1m`, but not its totals.
     roles, weight_attribute: see `spanhouse_storage.config.SpanOverrides`.
+    retention: in seconds. Spans that are older than this and than 30 days get only rows in `important_spans` and
+    `trace_index`.
     """
 
 _Attributes = tuple[list[tuple[str, str]], str]
@@ -111,6 +118,10 @@ class ItemCounts:
     """Protobuf messages of all types except attribute values."""
     values: int
     """Bodies and attribute values, and the messages in them."""
+    shortened: int
+    """Values, lists and log records that are stored in part."""
+    repeated_bytes: int
+    """As in `TraceCounts`."""
 
 def check_metrics(body: bytes, valid_start: int, valid_end: int) -> ItemCounts:
     """Validate an ExportMetricsServiceRequest. Points are invalid unless they are between the two unix nanoseconds.
@@ -119,16 +130,23 @@ def check_metrics(body: bytes, valid_start: int, valid_end: int) -> ItemCounts:
     histogram, and 5 for its count.
     """
 
-def convert_metrics(
-    segment: bytes, full_metrics: list[tuple[str, str, list[str]]], known_series: bytes, inserter: str, shards: int = 1
-) -> list[list[tuple[str, bytes]]]:
+@final
+class SeriesLimits:
+    """The metrics that have reached `max_series`. Any thread may use it.
+
+    full_metrics: tenant, name and services of metrics that only accept `known_series` from these services, or from all
+    if none is listed. These are little-endian ids of eight bytes each.
+    """
+
+    def __new__(cls, full_metrics: Sequence[tuple[str, str, list[str]]], known_series: bytes) -> SeriesLimits: ...
+    def apply(self, tenant: str, body: bytes) -> tuple[bytes, dict[str, int]] | None:
+        """Return a request without the points of refused series, and their number by metric. None if it has none."""
+
+def convert_metrics(segment: bytes, shards: int = 1) -> list[list[tuple[str, bytes]]]:
     """Return for each shard the tables and blocks of a WAL segment, in the order in which they must be inserted.
 
-    A series belongs to the shard `jumpConsistentHash(series, shards)`.
-    full_metrics: tenant, name and services of metrics that only accept `known_series` from these services, or from all
-    if none is listed. These are little-endian ids of eight bytes each. Other points are counted for `inserter` in
-    `metric_refused`. Raises MemoryError if strings that are stored for each series or point, such as descriptions, take
-    more than 64 MiB.
+    A series belongs to the shard `jumpConsistentHash(series, shards)`. Raises MemoryError as `convert_traces` does, for
+    strings that are stored for each series or point, such as descriptions.
     """
 
 def check_logs(body: bytes, too_old_start: int, too_old_end: int) -> ItemCounts:

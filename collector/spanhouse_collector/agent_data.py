@@ -55,7 +55,7 @@ def restrict_to_host(request: Request, permit: Permit) -> Request:
     if not request.body:
         raise Forbidden(reason)
     count = host_filter.rejected
-    return replace(request, omitted=ValidationResult(count, count, reason, has_refusals=True))
+    return replace(request, omitted=ValidationResult(count, count, reason))
 
 
 class _HostFilter:

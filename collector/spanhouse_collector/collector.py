@@ -22,6 +22,7 @@ from starlette.applications import Starlette
 
 from spanhouse_collector.admission.api_keys import ApiKeyFile
 from spanhouse_collector.admission.authentication import Authenticator
+from spanhouse_collector.admission.series_limits import SeriesLimits
 from spanhouse_collector.admission.service_claims import ClaimExchange, ServiceClaims
 from spanhouse_collector.admission.service_names import ServiceNames
 from spanhouse_collector.background_job import BackgroundJob
@@ -29,7 +30,6 @@ from spanhouse_collector.config import CollectorConfig
 from spanhouse_collector.edges.rollup import EdgeRollup
 from spanhouse_collector.edges.sharing import Presence, TaskWorker
 from spanhouse_collector.exporter.quarantine_retries import run_retries
-from spanhouse_collector.exporter.series_limits import SeriesLimits
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
 from spanhouse_collector.internal_telemetry.polled_gauges import PolledGauges
 from spanhouse_collector.metric_rollup.rollup import MetricRollup
@@ -90,6 +90,7 @@ class Collector:
     ) -> None:
         self._config = config
         self._store = store
+        store.span_retention = config.rollup.retention.spans
         self._metrics = CollectorMetrics(registry)
         self._capacity = LogCapacity(data.log, config, store.spare_space)
         insert_limiter = self._insert_limiter = CapacityLimiter(1)
@@ -117,6 +118,7 @@ class Collector:
                 await wait_for_spans()
 
         presence = Presence(store)
+        series_limits = SeriesLimits(store, config.max_series)
         edges = self._edges = EdgeRollup(store, config.rollup, insert_limiter, self._metrics, presence.name)
         metric_rollup = self._metric_rollup = MetricRollup(store, config.rollup, insert_limiter, self._metrics)
         self._background_jobs: dict[BackgroundJob, tuple[Callable[[], Awaitable[None]] | None, RollupLease | None]] = {
@@ -125,7 +127,7 @@ class Collector:
             presence: (None, None),
             TaskWorker(store, config.rollup, self._metrics, presence.name): (None, None),
             metric_rollup: (None, lease),
-            SeriesLimits(store, config.max_series): (wait_for_points, None),
+            series_limits: (wait_for_points, None),
             PolledGauges(store, QuarantineDirectory(data.quarantine), self._metrics): (wait_for_spans, None),
         }
         self._size_limit: SizeLimit | None = None
@@ -148,6 +150,7 @@ class Collector:
             service_names,
             privacy=PrivacyStage(privacy, self._metrics),
             earliest_point=metric_rollup.earliest_point,
+            series_limits=series_limits,
         )
         self._grpc = GrpcServer(config, self._receiver, credentials)
         self._tasks: list[asyncio.Task[None]] = []

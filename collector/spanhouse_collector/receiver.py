@@ -15,6 +15,7 @@ from spanhouse_collector.admission.fair_executor import FairExecutor
 from spanhouse_collector.admission.rate_limiter import RateLimiter
 from spanhouse_collector.admission.request_limiter import RequestLimiter
 from spanhouse_collector.admission.retry_after import Outage, retry_delay
+from spanhouse_collector.admission.series_limits import SeriesLimits
 from spanhouse_collector.admission.service_names import ServiceNames
 from spanhouse_collector.config import CollectorConfig
 from spanhouse_collector.errors import (
@@ -92,6 +93,7 @@ class Receiver:
         *,
         privacy: PrivacyStage | None = None,
         earliest_point: Callable[[int], int] = lambda _: 0,
+        series_limits: SeriesLimits | None = None,
     ) -> None:
         self.authenticator = authenticator
         self.limiter = RequestLimiter(config.pending_bytes, config.max_requests)
@@ -107,6 +109,7 @@ class Receiver:
         self._max_items = config.max_items
         self._retention = config.rollup.retention
         self._earliest_point = earliest_point
+        self._series_limits = series_limits
         self._outages: dict[type[Exception], Outage] = {}
         self._stop_deadline: float | None = None
         self._body_timeouts: set[asyncio.Timeout] = set()
@@ -215,8 +218,10 @@ class Receiver:
     def _prepare(self, request: Request, arrival: Arrival) -> ValidRequest:
         valid_request = validate_request(request.signal, request.body, self._max_items, arrival)
         valid_request = self._privacy.apply(request.signal, request.tenant, valid_request, arrival)
-        # Metrics keep their names, because the label `job` has the namespace already.
-        if self._service_names is None or request.signal is METRICS:
+        if request.signal is METRICS:
+            # Metrics keep their names, because the label `job` has the namespace already.
+            return self._series_limits.apply(request.tenant, valid_request) if self._series_limits else valid_request
+        if self._service_names is None:
             return valid_request
         qualify = partial(self._service_names.qualify, request.tenant, may_claim=request.signal is TRACES)
         parts = [(qualify(body), result) for body, result in valid_request.parts]

@@ -99,7 +99,7 @@ class Router:
         items = validate_request(request.signal, body, self._max_items, Arrival(time.time_ns())).total.items
         reasons = "; ".join(map(str, errors[:_MAX_REASONS]))
         message = f"rejected {items} {request.signal.item_name}: {reasons}"
-        return ValidationResult(items, items, message, has_refusals=True)
+        return ValidationResult(items, items, message)
 
     def _recognize_retry(self, request: Request) -> bool:
         """Return whether a request of logs is a retry. A single part may have too few times to tell."""

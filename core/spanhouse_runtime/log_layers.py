@@ -14,8 +14,8 @@ from typing import Any
 
 from spanhouse_runtime.stack_traces import find_stack_traces, has_frames
 
-MAX_BODY_BYTES = 1 << 16
-"""The store cuts off the rest of a body, and of the line in a wrapper."""
+MAX_BODY_BYTES = 2 << 20
+"""The store shortens a longer body, and a longer line in a wrapper."""
 
 _MAX_DOCKER_BYTES = 1 << 20
 _CRI_PREFIX = re.compile(rb"(\d{4}-\d\d-\d\dT[\d:.Z+-]++) (stdout|stderr) ([FP])(?: |$)")
@@ -109,13 +109,13 @@ def join_records(body: bytes, *, joins_traces: bool) -> list[bytes]:
 
 def _join_trace(texts: list[bytes], trace: range) -> None:
     """Append the lines of a stack trace to its first one, and leave them empty. A long trace takes several records."""
-    first = trace.start
-    texts[first] = texts[first].rstrip()
+    first, record = trace.start, bytearray(texts[trace.start].rstrip())
     for index in trace[1:]:
         continuation = b"\n" + texts[index].rstrip()
-        if len(texts[first]) + len(continuation) < MAX_BODY_BYTES:
-            texts[first] += continuation
+        if len(record) + len(continuation) < MAX_BODY_BYTES:
+            record += continuation
             texts[index] = b""
         else:
-            first = index
-    texts[first] = texts[first].rstrip()
+            texts[first] = bytes(record)
+            first, record = index, bytearray(texts[index])
+    texts[first] = bytes(record.rstrip())

@@ -73,6 +73,7 @@ class _Sums:
 _POINTS = ("metric_numbers", "metric_histograms", "metric_exponential_histograms", "metric_summaries")
 COMPARISONS: dict[str, list[_Rows | _Sums]] = {
     "spans_v2": [_Rows("spans_v2", "arrived", "ts")],
+    "important_spans": [_Rows("important_spans", "arrived", "ts")],
     "arrivals": [_Rows("arrivals", "arrived", "minute")],
     "rejects": [_Rows("rejects", "received_at", "received_at")],
     "trace_index": [_Sums("trace_index", "tenant, day, trace_id", "spans", _OTHER_SPANS)],
@@ -85,7 +86,6 @@ COMPARISONS: dict[str, list[_Rows | _Sums]] = {
     "log_arrivals": [_Rows("log_arrivals", "arrived", "minute")],
     "log_counts_1m": [_Sums("log_counts_1m", "tenant, minute", "records", _OTHER_LOG_ARRIVALS)],
     "log_words": [],  # searches read the minutes completely whose records this index lacks
-    "metric_refused": [],  # has only the number of points that were not accepted
     **{table: [_Rows(table, "(series, ts)", "ts")] for table in _POINTS},
 }
 """For the table of each block, how it and the targets of its views are compared."""

@@ -34,13 +34,15 @@ from spanhouse_storage.engine.write_counts import WRITE_COUNTS
 from spanhouse_storage.errors import StoreUnavailable, insert_error, query_error
 from spanhouse_storage.ingest import native
 from spanhouse_storage.ingest.frame import encode_frame
+from spanhouse_storage.ingest.series_limits import RECORD_REFUSALS, bind_refusals, read_series_limits
 from spanhouse_storage.ingest.stored_blocks import was_upgraded_within, without_stored_blocks
 from spanhouse_storage.pool import QueryPool
 from spanhouse_storage.versions import LOG_COMMENT
 
 _RECORDER = "recorder"
-"""Inserter of the metrics that Spanhouse computes. Their refused points do not count as those of a collector."""
+"""Inserter of the metrics that Spanhouse computes."""
 _FIRST_SHARD = Shard()
+_TOKEN = "insert_deduplication_token"  # noqa: S105 - the name of a setting
 
 
 class _Backend:
@@ -75,7 +77,8 @@ class Store:
 
     queries: pool that runs the queries of users for asynchronous code. All other methods block.
     shards: those that receive data; a single server is one. is_embedded: whether no other process can use the store.
-    inserter: unique id of this object. The points that a limit refuses are counted for it.
+    inserter: unique id of this object.
+    span_retention: seconds for which inserts expect spans to stay. The collector sets it.
     spare_space: for writes that must work on a full disk; None on a server.
     expiry_hold: whether the clock allows deleting data by its age; None on a server.
     history_since: while `spanhouse promote` copies the history, the unix seconds from which it is complete; else 0.
@@ -93,6 +96,7 @@ class Store:
         self._is_closed = False
         self.secret_keys = config.secret_keys
         self.span_overrides = config.span_overrides
+        self.span_retention = 0
         self.history_since = 0
         self.deletions = 0
         self.telemetry_gate, self._gate, self._write_gate = Gate(), Gate(), Gate()
@@ -199,21 +203,20 @@ class Store:
 
     def convert(self, segment: Path, signal: Signal, shards: int) -> list[native.Blocks]:
         """Return the blocks of a file of received OTLP data for each shard. See `insert_segment`."""
-        limits = None
-        if signal.has_series_limits:
-            with self._loader(signal, self.inserter, _FIRST_SHARD) as client:
-                limits = native.read_series_limits(client, self.inserter)
-        return native.convert(signal, segment.read_bytes(), limits, shards, self.span_overrides)
+        return native.convert(signal, segment.read_bytes(), shards, self.span_overrides, self.span_retention)
 
     def insert_metrics(self, tenant: str, request: bytes) -> None:
         """Insert an OTLP request with metrics that Spanhouse computed, in the same way as received ones.
 
         Any thread may call this at any time, also during `insert_segment`, whose errors it raises.
         """
-        frame, token = encode_frame(tenant, time.time_ns(), request), uuid.uuid4().hex
+        token = uuid.uuid4().hex
         with self._recorder_lock, self._loader(METRICS, _RECORDER, (shards := self.shards.current())[0]) as client:
-            limits = native.read_series_limits(client, _RECORDER)
-            for shard, blocks in zip(shards, native.convert(METRICS, frame, limits, len(shards)), strict=True):
+            if refusal := read_series_limits(client).apply(tenant, request):
+                request, refused_points = refusal
+                client.command(RECORD_REFUSALS, bind_refusals(tenant, refused_points), settings={_TOKEN: token})
+            frame = encode_frame(tenant, time.time_ns(), request)
+            for shard, blocks in zip(shards, native.convert(METRICS, frame, len(shards)), strict=True):
                 with self._loader(METRICS, _RECORDER, shard) as shard_client:
                     for table, block in blocks:
                         self._backend.engine.insert_block(shard_client, table, block, token)

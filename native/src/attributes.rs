@@ -6,12 +6,13 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 
 use crate::error::{Error, Result};
 use crate::short_texts::is_equal;
+use crate::shortening::{shorten_list, shorten_text};
 use crate::wire::{Reader, Wire};
 
 /// Further attributes, events and links of a list count as dropped.
 pub const MAX_ITEMS: usize = 1024;
-/// Longer strings and bytes are cut. Longer arrays and maps are stored empty.
-pub const MAX_VALUE_BYTES: usize = 65_536;
+/// Larger values are shortened. A megabyte of text still fits with the structure of a list, or the escapes of JSON.
+pub const MAX_VALUE_BYTES: usize = 2 << 20;
 
 /// An `AnyValue`. Arrays and maps stay serialized.
 #[derive(Clone, Copy, Default, PartialEq)]
@@ -28,6 +29,12 @@ pub enum Value<'a> {
 }
 
 impl<'a> Value<'a> {
+    pub fn read(message: &'a [u8]) -> Result<Self> {
+        let mut value = Self::Empty;
+        value.merge(message)?;
+        Ok(value)
+    }
+
     /// Reads a serialized `AnyValue`. A message without a value leaves this one unchanged, as in protobuf.
     #[inline(always)]
     pub fn merge(&mut self, message: &'a [u8]) -> Result<()> {
@@ -92,30 +99,21 @@ impl<'a> Value<'a> {
     pub fn text(self) -> Cow<'a, [u8]> {
         match self {
             Self::String(text) if text.len() <= MAX_VALUE_BYTES => text.into(),
-            Self::String(text) => cut_text(text).into(),
+            Self::String(text) => shorten_text(text, MAX_VALUE_BYTES),
             Self::Empty => b"".into(),
             Self::Bool(true) => b"true".into(),
             Self::Bool(false) => b"false".into(),
             Self::Int(number) => itoa::Buffer::new().format(number).as_bytes().to_vec().into(),
             Self::Double(number) => format_double(number).into_bytes().into(),
-            Self::Array(bytes) | Self::Map(bytes) if bytes.len() > MAX_VALUE_BYTES => b"".into(),
-            Self::Array(bytes) | Self::Map(bytes) | Self::Bytes(bytes) => {
-                BASE64_STANDARD.encode(&bytes[..bytes.len().min(MAX_VALUE_BYTES)]).into_bytes().into()
-            }
+            Self::Array(list) => to_base64(&shorten_list(list, false, MAX_VALUE_BYTES)),
+            Self::Map(list) => to_base64(&shorten_list(list, true, MAX_VALUE_BYTES)),
+            Self::Bytes(bytes) => to_base64(&shorten_text(bytes, MAX_VALUE_BYTES)),
         }
     }
 }
 
-/// Returns the longest start of a string beyond the limit that is allowed and ends with a whole character.
-pub fn cut_text(text: &[u8]) -> &[u8] {
-    let is_continuation = |index: &usize| text[*index] & 0xC0 == 0x80;
-    match (0..=MAX_VALUE_BYTES).rev().find(|index| !is_continuation(index)) {
-        // A replacement character at the limit may be what is left of a cut character.
-        Some(MAX_VALUE_BYTES) => {
-            text[..MAX_VALUE_BYTES].strip_suffix("\u{FFFD}".as_bytes()).unwrap_or(&text[..MAX_VALUE_BYTES])
-        }
-        end => &text[..end.unwrap_or(0)],
-    }
+fn to_base64<'a>(bytes: &[u8]) -> Cow<'a, [u8]> {
+    BASE64_STANDARD.encode(bytes).into_bytes().into()
 }
 
 /// Formats a number like ClickHouse's `toString`: with the fewest digits that identify it.

@@ -14,9 +14,6 @@ pub const SECONDS: &str = "DateTime('UTC')";
 pub const MILLISECONDS: &str = "DateTime64(3, 'UTC')";
 pub const NANOSECONDS: &str = "DateTime64(9, 'UTC')";
 
-/// The limit for values that a request has once, but that are stored for each of its spans or series.
-pub const MAX_REPEATED_BYTES: usize = 64 << 20;
-
 const DICTIONARY_VERSION: u64 = 1;
 /// Flags that say that the keys of a dictionary follow, and replace earlier ones.
 const NEW_DICTIONARY: u64 = 1 << 9 | 1 << 10;

@@ -9,6 +9,9 @@ pub const MINUTE: i64 = 60 * SECOND;
 pub const HOUR: i64 = 60 * MINUTE;
 pub const DAY: i64 = 24 * HOUR;
 
+/// The year 2010, as in spanhouse_storage/semantics/span_columns.py. A clock that was reset shows 1970, 1980 or 2000.
+const EARLIEST_TIME: u64 = 1_262_304_000 * SECOND as u64;
+
 /// The arrival, the digest and the checksum of a frame take more.
 const MIN_FRAME_BYTES: usize = 32;
 
@@ -44,10 +47,9 @@ pub fn read_frames(segment: &[u8]) -> Result<Vec<Frame<'_>>> {
     Ok(frames)
 }
 
-/// Returns whether a time that a sender reports is between 30 days before and one hour after the arrival.
+/// Returns whether a time that a sender reports is between `EARLIEST_TIME` and one hour after the arrival.
 pub fn is_plausible(time: u64, received_at: i64) -> bool {
-    let offset = i128::from(time) - i128::from(received_at);
-    (i128::from(-30 * DAY)..=i128::from(HOUR)).contains(&offset)
+    time >= EARLIEST_TIME && i128::from(time) - i128::from(received_at) <= i128::from(HOUR)
 }
 
 /// Converts unix nanoseconds to the start of their minute in unix seconds.

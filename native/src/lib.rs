@@ -10,9 +10,11 @@ mod hash;
 mod logs;
 mod metrics;
 mod privacy;
+mod repetition;
 mod resources;
 mod scopes;
 mod short_texts;
+mod shortening;
 mod traces;
 mod validation;
 mod wire;
@@ -47,6 +49,8 @@ struct TraceCounts {
     trace_ids: Vec<u8>,
     messages: usize,
     values: usize,
+    shortened: usize,
+    repeated_bytes: usize,
 }
 
 #[pyfunction]
@@ -54,7 +58,7 @@ fn check_traces(py: Python, body: &[u8], too_old_start: u64, too_old_end: u64) -
     run_check(py, body, || {
         let mut validator = Validator::default();
         let counts = traces::check(&mut validator, body, too_old_start..too_old_end)?;
-        let Validator { messages, values, .. } = validator;
+        let Validator { messages, values, shortened, repeated_bytes, .. } = validator;
         Ok(TraceCounts {
             spans: counts.spans,
             invalid_ids: counts.invalid_ids,
@@ -63,6 +67,8 @@ fn check_traces(py: Python, body: &[u8], too_old_start: u64, too_old_end: u64) -
             trace_ids: counts.trace_ids,
             messages,
             values,
+            shortened,
+            repeated_bytes,
         })
     })
 }
@@ -80,7 +86,7 @@ impl NameBudgets {
 }
 
 #[pyfunction]
-#[pyo3(signature = (segment, shards = NonZeroU32::MIN, budgets = None, roles = Vec::new(), weight_attribute = None))]
+#[pyo3(signature = (segment, shards = NonZeroU32::MIN, budgets = None, roles = Vec::new(), weight_attribute = None, retention = 0))]
 fn convert_traces<'py>(
     py: Python<'py>,
     segment: &[u8],
@@ -88,10 +94,11 @@ fn convert_traces<'py>(
     budgets: Option<&NameBudgets>,
     roles: Vec<(String, String)>,
     weight_attribute: Option<String>,
+    retention: u32,
 ) -> PyResult<Shards<'py>> {
     let roles = roles.into_iter().map(|(pattern, role)| Some((pattern, traces::Role::parse(role.as_bytes())?)));
     let roles = roles.collect::<Option<_>>().ok_or_else(|| PyValueError::new_err("unknown role"))?;
-    let overrides = traces::Overrides { roles, weight_key: weight_attribute };
+    let overrides = traces::Overrides { roles, weight_key: weight_attribute, retention };
     let unused_budgets = NameBudgets::default();
     let budgets = &budgets.unwrap_or(&unused_budgets).0;
     let convert = || {
@@ -139,13 +146,16 @@ struct ItemCounts {
     verdicts: Vec<u8>,
     messages: usize,
     values: usize,
+    shortened: usize,
+    repeated_bytes: usize,
 }
 
 impl ItemCounts {
     fn of(check: impl FnOnce(&mut Validator) -> error::Result<Verdicts>) -> error::Result<Self> {
         let mut validator = Validator::default();
         let Verdicts { items, numbers } = check(&mut validator)?;
-        Ok(Self { items, verdicts: numbers, messages: validator.messages, values: validator.values })
+        let Validator { messages, values, shortened, repeated_bytes, .. } = validator;
+        Ok(Self { items, verdicts: numbers, messages, values, shortened, repeated_bytes })
     }
 }
 
@@ -154,18 +164,25 @@ fn check_metrics(py: Python, body: &[u8], valid_start: u64, valid_end: u64) -> P
     run_check(py, body, || ItemCounts::of(|validator| metrics::check(validator, body, valid_start..valid_end)))
 }
 
+#[pyclass(frozen, module = "spanhouse_native")]
+struct SeriesLimits(metrics::SeriesLimits);
+
+#[pymethods]
+impl SeriesLimits {
+    #[new]
+    fn new(full_metrics: Vec<metrics::FullMetric>, known_series: &[u8]) -> Self {
+        Self(metrics::SeriesLimits::new(full_metrics, known_series))
+    }
+
+    fn apply(&self, py: Python, tenant: &str, body: &[u8]) -> PyResult<Option<(Vec<u8>, metrics::RefusedPoints)>> {
+        run_check(py, body, || self.0.apply(tenant, body))
+    }
+}
+
 #[pyfunction]
-#[pyo3(signature = (segment, full_metrics, known_series, inserter, shards = NonZeroU32::MIN))]
-fn convert_metrics<'py>(
-    py: Python<'py>,
-    segment: &[u8],
-    full_metrics: Vec<metrics::FullMetric>,
-    known_series: &[u8],
-    inserter: &str,
-    shards: NonZeroU32,
-) -> PyResult<Shards<'py>> {
-    let limits = || metrics::SeriesLimits::new(&full_metrics, known_series, inserter);
-    let shards = py.detach(|| run(|| metrics::convert(segment, &limits(), shards.get())))?;
+#[pyo3(signature = (segment, shards = NonZeroU32::MIN))]
+fn convert_metrics<'py>(py: Python<'py>, segment: &[u8], shards: NonZeroU32) -> PyResult<Shards<'py>> {
+    let shards = py.detach(|| run(|| metrics::convert(segment, shards.get())))?;
     shards.into_iter().map(|blocks| encode_blocks(py, blocks)).collect()
 }
 
@@ -216,8 +233,9 @@ fn encode_blocks(py: Python<'_>, blocks: Vec<Block>) -> PyResult<Vec<(&'static s
 mod spanhouse_native {
     #[pymodule_export]
     use super::{
-        ItemCounts, NameBudgets, TraceCounts, check_logs, check_metrics, check_traces, convert_logs, convert_metrics,
-        convert_traces, has_request_failed, is_rejection, list_conventions, name_code, read_spans, simplify_route,
+        ItemCounts, NameBudgets, SeriesLimits, TraceCounts, check_logs, check_metrics, check_traces, convert_logs,
+        convert_metrics, convert_traces, has_request_failed, is_rejection, list_conventions, name_code, read_spans,
+        simplify_route,
     };
 
     #[pymodule_export]

@@ -46,6 +46,11 @@ pub fn read_resources<'a>(frames: &[Frame<'a>]) -> Result<Vec<Resource<'a>>> {
     Ok(resources)
 }
 
+/// Returns the resources of a request that is not in the WAL yet.
+pub fn read_request(body: &[u8]) -> Result<Vec<Resource<'_>>> {
+    read_resources(&[Frame { body, ..Frame::default() }])
+}
+
 fn read_resource<'a>(frame: Frame<'a>, message: &'a [u8]) -> Result<Resource<'a>> {
     let (mut attributes, mut scopes, mut schema_url) = (Attributes::default(), Vec::new(), &[][..]);
     let mut reader = Reader::new(message);

@@ -1,8 +1,7 @@
 //! Instrumentation scopes, with their spans or log records.
 
 use crate::attributes::Attributes;
-use crate::block::MAX_REPEATED_BYTES;
-use crate::error::{Error, Result};
+use crate::error::Result;
 use crate::resources::Resource;
 use crate::wire::{Reader, Wire};
 
@@ -19,11 +18,7 @@ pub struct Scope<'a> {
 
 pub fn read_scopes<'a>(resources: &'a [Resource<'a>]) -> Result<Vec<Scope<'a>>> {
     let scopes = resources.iter().flat_map(|resource| resource.scopes.iter().map(|scope| read_scope(resource, scope)));
-    let scopes = scopes.collect::<Result<Vec<_>>>()?;
-    if scopes.iter().map(repeated_bytes).fold(0, usize::saturating_add) > MAX_REPEATED_BYTES {
-        return Err(Error::TooLarge);
-    }
-    Ok(scopes)
+    scopes.collect()
 }
 
 fn read_scope<'a>(resource: &'a Resource<'a>, message: &'a [u8]) -> Result<Scope<'a>> {
@@ -54,8 +49,12 @@ fn read_instrumentation_scope<'a>(message: &'a [u8], scope: &mut Scope<'a>) -> R
     Ok(())
 }
 
-/// Estimates the bytes of a scope and its resource that are copied or compared for its items.
-fn repeated_bytes(scope: &Scope) -> usize {
+/// Estimates the bytes of scopes and their resources that are copied or compared for their items.
+pub fn repeated_bytes(scopes: &[Scope]) -> usize {
+    scopes.iter().map(repeated_bytes_of).fold(0, usize::saturating_add)
+}
+
+fn repeated_bytes_of(scope: &Scope) -> usize {
     const ATTRIBUTE_OVERHEAD: usize = 16;
     let Resource { service, frame, .. } = scope.resource;
     let texts = [frame.tenant, service, scope.name, scope.version, scope.schema_url].map(<[u8]>::len);

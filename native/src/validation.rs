@@ -1,7 +1,7 @@
 //! Validation of the messages that all signals of OTLP share. What passes here also passes protobuf's parser,
 //! and what that parser writes passes here.
 
-use crate::attributes::split_short_attribute;
+use crate::attributes::{Attribute, MAX_ITEMS, MAX_VALUE_BYTES, split_short_attribute};
 use crate::error::{Error, Result};
 use crate::short_texts::is_ascii;
 use crate::wire::{Reader, Wire};
@@ -16,6 +16,12 @@ pub struct Validator {
     pub messages: usize,
     /// Attribute values, and the messages in them.
     pub values: usize,
+    /// Values and lists that are stored in part.
+    pub shortened: usize,
+    /// See repetition.rs.
+    pub repeated_bytes: usize,
+    /// Those of the current message.
+    attributes: usize,
     /// The level of the current message, apart from those within attributes.
     depth: u32,
 }
@@ -59,10 +65,13 @@ impl Validator {
     ) -> Result<()> {
         self.messages += 1;
         self.depth += 1;
+        let outer_attributes = std::mem::take(&mut self.attributes);
         let mut reader = Reader::new(message);
         while let Some(field) = reader.field()? {
             visit(self, field)?;
         }
+        self.shortened += usize::from(self.attributes > MAX_ITEMS);
+        self.attributes = outer_attributes;
         self.depth -= 1;
         Ok(())
     }
@@ -70,9 +79,13 @@ impl Validator {
     #[inline(always)]
     pub fn attribute(&mut self, message: &[u8]) -> Result<()> {
         self.messages += 1;
+        self.attributes += 1;
         if split_short_attribute(message).is_some() && is_ascii(message) {
             self.values += 1;
             return Ok(());
+        }
+        if message.len() > MAX_VALUE_BYTES {
+            self.shortened += usize::from(Attribute::read(message)?.value.size() > MAX_VALUE_BYTES);
         }
         self.key_value(message, self.depth + 1)
     }

@@ -25,6 +25,13 @@ pub fn write_varint(output: &mut Vec<u8>, mut value: u64) {
     output.push(value as u8);
 }
 
+/// Appends a field with a string, bytes or a message.
+pub fn write_field(output: &mut Vec<u8>, number: u32, content: &[u8]) {
+    write_varint(output, u64::from(number) << 3 | 2);
+    write_varint(output, content.len() as u64);
+    output.extend_from_slice(content);
+}
+
 /// A position in a serialized message.
 pub struct Reader<'a>(&'a [u8]);
 

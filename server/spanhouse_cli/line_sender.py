@@ -60,6 +60,8 @@ class LineSender:
                 result = json.loads(response).get("partialSuccess", {})
                 if rejected := int(result.get("rejectedLogRecords", 0)):
                     self._refuse(rejected, result.get("errorMessage", ""))
+                elif warning := result.get("errorMessage"):
+                    report(f"Changed: {warning}")
                 return
         advice = "" if status == HTTPStatus.BAD_REQUEST else "\nIs this the address `otlp_http` of Spanhouse?"
         raise CommandError(f"{self._server.url} {_describe(status, response)}{advice}")

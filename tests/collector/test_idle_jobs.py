@@ -5,9 +5,9 @@ import time
 import pytest
 from anyio import CapacityLimiter
 from prometheus_client import CollectorRegistry
+from spanhouse_collector.admission.series_limits import SeriesLimits
 from spanhouse_collector.config import RollupConfig
 from spanhouse_collector.edges import rollup as edge_rollup
-from spanhouse_collector.exporter.series_limits import SeriesLimits
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
 from spanhouse_collector.metric_rollup import rollup as metric_rollup
 

@@ -69,10 +69,11 @@ def test_sender_can_keep_lines_apart():
         convert(JAVA, query="join_lines=never")
 
 
+@pytest.mark.slow
 def test_long_trace_is_divided_instead_of_cut_off():
-    trace = JAVA + "\n\tat a.B.run(B.java:1)" * 4000
+    trace = JAVA + "\n\tat a.B.run(B.java:1)" * 120_000
     first, second = bodies([trace])
-    assert len(first) <= 65_536
+    assert len(first) <= 2 << 20
     assert f"{first}\n{second}" == trace
 
 

@@ -67,7 +67,7 @@ def refusing(store, table, condition):
 @pytest.mark.slow
 async def test_all_protocols_store_the_valid_records_once(start, store, tenant):
     now, trace_id = time.time_ns(), secrets.token_hex(16)
-    partly_valid = body(record("old", at=now - 10 * DAY), record("grpc"), record("wrong clock", at=now - 99 * DAY))
+    partly_valid = body(record("old", at=now - 10 * DAY), record("grpc"), record("wrong clock", at=99 * DAY))
     damaged = body(record("café")).replace("é".encode(), b"\xe9!")
     records = [
         {"body": {"stringValue": "json"}, "traceId": trace_id, "severityNumber": "SEVERITY_NUMBER_ERROR"},

@@ -30,7 +30,7 @@ from spanhouse_collector.signals.points import (
     NO_NAME,
     NO_VALUE,
 )
-from spanhouse_collector.signals.signal import TRUSTED_FUTURE, TRUSTED_PAST
+from spanhouse_collector.signals.signal import MAX_DELAY, TRUSTED_FUTURE
 from spanhouse_collector.transports.otlp_json import request_from_json
 from spanhouse_collector.validation.request import validate_request
 from spanhouse_storage import Store, StoreUnavailable
@@ -113,7 +113,7 @@ def points_of(request):
 def is_valid(metric, point, now):
     """Apply the rules of docs/reference/ingest.md."""
     assert isinstance(point, NumberDataPoint | HistogramDataPoint | ExponentialHistogramDataPoint)
-    if not metric.name or not now - TRUSTED_PAST <= point.time_unix_nano <= now + TRUSTED_FUTURE:
+    if not metric.name or not now - MAX_DELAY <= point.time_unix_nano <= now + TRUSTED_FUTURE:
         return False
     if point.flags & NOT_RECORDED:
         return True

@@ -100,7 +100,7 @@ async def test_repeated_failure_is_logged_once(reader, store, monkeypatch, caplo
 
 
 async def test_truncated_spans_are_counted_for_tenants_that_send_and_as_other(start, reader):
-    large_span = span(attributes={"text": "x" * (1 << 17)})
+    large_span = span(attributes={"text": "x" * (3 << 20)})
     async with start(segment_age=0.05) as running:
         await running.post(request({"web": [large_span, span()]}).SerializeToString(), x_scope_orgid="wordy")
         await running.wait_for_empty_log()

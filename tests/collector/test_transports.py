@@ -31,14 +31,12 @@ async def test_all_protocols_and_encodings_are_stored(start):
             await running.post(zstd.compress(request_body()), content_encoding="zstd"),
             await running.post(JSON_EXAMPLE, content_type="application/json; charset=utf-8"),
         ]
-        assert [(response.status_code, response.content) for response in responses] == [
-            *[(200, b"")] * 3,
-            (200, b"{}"),
-        ]
+        assert [(response.status_code, response.content) for response in responses[:3]] == [(200, b"")] * 3
+        assert responses[3].json()["partialSuccess"]["errorMessage"].startswith("spans archived: 1")  # from 2018
         assert responses[3].headers["content-type"] == "application/json"
         assert await running.export(request_body()) == b""
         assert await running.export(request_body(), gzip=True) == b""
-        await running.wait_for_spans(6)
+        await running.wait_for_spans(5)
 
 
 async def test_empty_request_is_accepted(start):

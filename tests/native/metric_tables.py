@@ -12,7 +12,6 @@ _COLUMNS = {
     **dict.fromkeys(POINT_TABLES, "* EXCEPT tenant"),
     "metric_numbers": "* EXCEPT tenant, reinterpretAsUInt64(value) AS bits",  # which tell NaNs apart
     "metric_series FINAL": "* EXCEPT (tenant, last_point)",  # the records would only have its upper bound
-    "metric_refused FINAL": "* EXCEPT (tenant, inserter)",
     "metric_arrivals FINAL": "until, arrived > now() - INTERVAL 1 HOUR AS is_recent",
     "resources FINAL": "* EXCEPT tenant",
 }

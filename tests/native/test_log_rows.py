@@ -15,6 +15,7 @@ from google.protobuf.message import DecodeError
 from opentelemetry.proto.collector.logs.v1.logs_service_pb2 import ExportLogsServiceRequest
 from spanhouse_storage import LOGS
 from spanhouse_storage.cluster.placement import sharding_key
+from spanhouse_storage.columns import count_rows
 from spanhouse_storage.ingest.frame import encode_frame
 
 from tests.native.mutations import mutations
@@ -24,7 +25,6 @@ from tests.storage.log_examples import (
     DERIVED_SEVERITY,
     EXAMPLES,
     JAVA_STACK,
-    LIMIT,
     NODE_STACK,
     PYTHON_STACK,
     RUNTIME_PREFIX,
@@ -34,6 +34,7 @@ from tests.storage.log_examples import (
 )
 from tests.support import clock
 from tests.support.logs import logs_request, logs_segment, record
+from tests.support.shortening import LIMIT
 from tests.support.spans import SECOND, key_values
 
 pytestmark = pytest.mark.slow
@@ -333,7 +334,10 @@ def test_check_accepts_only_what_protobuf_accepts_and_counts_alike():
     assert outcomes[True, True] > 20 * outcomes[False, True]
 
 
-def test_small_request_with_huge_keys_is_refused():
+@pytest.mark.slow
+def test_huge_keys_divide_a_segment_but_not_a_request():
     body = json.dumps({"😀" * 128: dict.fromkeys(range(1000), 0)})
     with pytest.raises(MemoryError):
-        spanhouse_native.convert_logs(logs_segment([logs_request({"web": [record(body)] * 140})]))
+        spanhouse_native.convert_logs(logs_segment([logs_request({"web": [record(body)] * 70})] * 2))
+    [blocks] = spanhouse_native.convert_logs(logs_segment([logs_request({"web": [record(body)] * 600})]))
+    assert count_rows(dict(blocks)["logs"]) == 600

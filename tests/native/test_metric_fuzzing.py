@@ -13,7 +13,7 @@ from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportM
 from opentelemetry.proto.common.v1.common_pb2 import KeyValue
 from spanhouse_collector.exporter.canonical import canonicalize_request
 from spanhouse_collector.signals import METRICS, Arrival
-from spanhouse_collector.signals.signal import TRUSTED_FUTURE, TRUSTED_PAST
+from spanhouse_collector.signals.signal import MAX_DELAY, TRUSTED_FUTURE
 from spanhouse_runtime.varint import encode_varint
 from spanhouse_storage.ingest.frame import encode_frame
 
@@ -26,9 +26,8 @@ NOW = 1_700_000_000 * SECOND
 
 
 def convert(body):
-    return spanhouse_native.convert_metrics(
-        encode_frame("tenant", NOW, body), [("tenant", "hits", [])], b"", "inserter"
-    )[0]
+    body, _ = spanhouse_native.SeriesLimits([("tenant", "hits", [])], b"").apply("tenant", body) or (body, {})
+    return spanhouse_native.convert_metrics(encode_frame("tenant", NOW, body))[0]
 
 
 def parse(body):
@@ -87,8 +86,8 @@ def test_check_counts_all_messages():
     [
         (Arrival(NOW - TRUSTED_FUTURE), True),
         (Arrival(NOW - TRUSTED_FUTURE - 1), False),
-        (Arrival(NOW + TRUSTED_PAST), True),
-        (Arrival(NOW + TRUSTED_PAST + 1), False),
+        (Arrival(NOW + MAX_DELAY), True),
+        (Arrival(NOW + MAX_DELAY + 1), False),
         (Arrival(NOW, retention_start=NOW), True),
         (Arrival(NOW, retention_start=NOW + 1), False),
     ],
@@ -144,5 +143,5 @@ def test_damaged_segments_are_refused_or_converted():
     converted = 0
     for field in mutations([b"\x0a" + frame for frame in frames]):  # a frame with a tag is a field
         with suppress(ValueError):
-            converted += bool(spanhouse_native.convert_metrics(field[1:] + frames[0], [], b"", "inserter", 3)[0])
+            converted += bool(spanhouse_native.convert_metrics(field[1:] + frames[0], 3)[0])
     assert converted > 0

@@ -14,6 +14,7 @@ from tests.native import records
 from tests.native.metric_requests import complete_request, random_request
 from tests.native.metric_tables import POINT_TABLES, read_tables, store_requests
 from tests.support.metrics import counter, gauge, metrics_request, metrics_segment, number
+from tests.support.shortening import LIMIT
 from tests.support.spans import MILLISECOND, SECOND
 
 pytestmark = pytest.mark.slow
@@ -26,7 +27,6 @@ ROWS = {
     "metric_exponential_histograms": 2,
     "metric_summaries": 1,
     "metric_series": 8,
-    "metric_refused": 0,
     "metric_arrivals": 1,
     "resources": 1,
 }
@@ -56,18 +56,18 @@ def test_all_kinds_and_fields(compare):
 
 
 def test_attributes_of_all_types_and_sizes(compare):
-    sizes = [*range(4), 7, 8, 14, 15, 30, 31, 62, 63, 127, 128, 16_383, 16_384, 65_532, 65_533, 65_536, 65_537]
+    sizes = [*range(4), 7, 8, 14, 15, 30, 31, 62, 63, 127, 128, 16_383, 16_384, 65_536, LIMIT, LIMIT + 1]
     doubles = [0.0, -0.0, 0.1, 1e21, 1e20, 1e-7, 5e-324, math.nan, math.inf, -math.inf]
     values = [
         None,
         AnyValue(),
         *(AnyValue(string_value="x" * size) for size in sizes),
-        AnyValue(string_value="a" + "é" * 40_000),
+        AnyValue(string_value="a" + "é" * LIMIT),
         *(AnyValue(bytes_value=b"\xff" * size) for size in sizes),
         *(AnyValue(bool_value=value) for value in (False, True)),
         *(AnyValue(int_value=value) for value in (0, -1, 300, 2**63 - 1, -(2**63))),
         *(AnyValue(double_value=value) for value in doubles),
-        *(AnyValue(array_value={"values": [{"string_value": "x" * size}]}) for size in (0, *range(65_523, 65_531))),
+        *(AnyValue(array_value={"values": [{"string_value": "x" * size}]}) for size in (0, LIMIT - 8, LIMIT - 7)),
         AnyValue(array_value={}),
         AnyValue(kvlist_value={"values": [{"key": "k", "value": {"int_value": 1}}]}),
     ]
@@ -79,7 +79,7 @@ def test_attributes_of_all_types_and_sizes(compare):
 
 
 def test_times_at_the_limits_of_hours_and_of_plausibility(compare):
-    offsets = [0, 1, MILLISECOND, -1, -2 * HOUR, HOUR, HOUR + MILLISECOND, -720 * HOUR, -720 * HOUR - 1]
+    offsets = [0, 1, MILLISECOND, -1, -2 * HOUR, HOUR, HOUR + MILLISECOND, -720 * HOUR, -NOW + HOUR]
     metrics = [gauge(f"g{offset}", number(1, at=NOW + offset, started=2**64 - 1)) for offset in offsets]
     metrics.append(counter("all", *(number(1, {"i": offset % 3}, at=NOW + offset) for offset in offsets[:-1])))
     rows = compare([metrics_request({"web": metrics})])
@@ -94,19 +94,20 @@ def test_first_request_of_a_segment_describes_a_series(compare):
     assert compare(requests)["metric_series"] == 1
 
 
-def test_full_metrics_refuse_only_new_series(embedded, tmp_path, tenant, compare):
-    store_requests(embedded, tmp_path, tenant, [complete_request(NOW)], NOW)
+def test_full_metrics_refuse_only_new_series(embedded, tenant):
+    embedded.insert_metrics(tenant, complete_request(NOW).SerializeToString())
     for metric in ("queue", "bounded", "exponential", "quantiles"):
         embedded.command(MARK_FULL, {"tenant": tenant, "metric": metric})
     new_series = complete_request(NOW - HOUR)
     new_series.resource_metrics[0].scope_metrics[0].scope.name = "another"
 
-    requests = [complete_request(NOW), new_series, new_series]
-    rows = compare(requests)
+    for request in (complete_request(NOW + 1), new_series, new_series):
+        embedded.insert_metrics(tenant, request.SerializeToString())
 
+    rows = {table: len(rows) for table, rows in read_tables(embedded, tenant).items()}
     assert (rows["metric_numbers"], rows["metric_histograms"], rows["metric_series"]) == (8, 4, 9)
-    sql = "SELECT inserter, sum(points) AS points FROM metric_refused WHERE tenant = {tenant:String} GROUP BY inserter"
-    assert embedded.rows(sql, {"tenant": tenant}) == [{"inserter": embedded.inserter, "points": 14}]
+    sql = "SELECT sum(points) AS points FROM metric_refused WHERE tenant = {tenant:String}"
+    assert embedded.rows(sql, {"tenant": tenant}) == [{"points": 14}]
 
 
 def test_retries_after_a_failure_before_each_table_store_all_rows_once(embedded, tmp_path, tenant, monkeypatch):

@@ -12,6 +12,7 @@ from google.protobuf.message import DecodeError
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 from opentelemetry.proto.common.v1.common_pb2 import AnyValue
 from spanhouse_collector.signals import TRACES, Arrival
+from spanhouse_collector.signals.signal import MAX_DELAY
 from spanhouse_storage.ingest.frame import encode_frame
 
 from tests.collector.fuzz.bodies import PROTOBUF_SEEDS, SEEDS
@@ -54,7 +55,7 @@ def is_stored(item, arrival):
     start, end = item.start_time_unix_nano, item.end_time_unix_nano
     is_long = 10 * SECOND < end - start <= 365 * 86_400 * SECOND
     has_ids = len(item.trace_id) == 16 and len(item.span_id) == 8 and any(item.trace_id) and any(item.span_id)
-    return has_ids and (end if is_long else start) not in arrival.too_old
+    return has_ids and (end if is_long else start) not in range(arrival.time - MAX_DELAY, arrival.retention_start)
 
 
 @pytest.mark.slow
@@ -151,7 +152,7 @@ def test_check_allows_values_as_deep_as_protobuf_does(place, is_map):
 
 
 def test_small_request_with_huge_rows_is_refused():
-    message = request({"web": [span(start=START) for _ in range(1100)]})
+    message = request({"web": [span(start=START) for _ in range(4200)]})
     message.resource_spans[0].scope_spans[0].scope.attributes.add(key="long").value.string_value = "x" * 65_000
     with pytest.raises(MemoryError):
         convert(message.SerializeToString())

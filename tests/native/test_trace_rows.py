@@ -15,13 +15,13 @@ from tests.native.records import NOW
 from tests.native.trace_tables import assert_stored_as_recorded, without_copies
 from tests.support import spans as support
 from tests.support.call_graphs import DIRECT_MESSAGE
+from tests.support.shortening import LIMIT
 from tests.support.spans import CLIENT, CONSUMER, INTERNAL, PRODUCER, SECOND, SERVER, key_values, request
 
 pytestmark = pytest.mark.slow
 
 HOUR = 3600 * SECOND
 DAY = 24 * HOUR
-LIMIT = 65_536
 HOSTS = [
     *("", "db", "db:5432", "db:", "db:x", ":80", "localhost", "127.0.0.1:1", "/run/db:1", "a@b", "é:1", "a:b:c"),
     *("::1", "[::1]", "[::1]:80", "[::1]x", "[a]:", "[", "[]", "::", "0:0:0:0:0:0:0:1", "2001:DB8:0:0:1:0:0:1"),
@@ -121,7 +121,12 @@ def compare(embedded, tmp_path, record_name):
 
 
 def test_all_fields_and_types_of_values(compare):
-    rows = compare(*map(ExportTraceServiceRequest.FromString, map(without_copies, PROTOBUF_SEEDS)))
+    requests = [ExportTraceServiceRequest.FromString(without_copies(seed)) for seed in PROTOBUF_SEEDS]
+    for scope in (scope for each in requests for resource in each.resource_spans for scope in resource.scope_spans):
+        for item in scope.spans:  # otherwise they are archived
+            item.end_time_unix_nano += NOW - item.start_time_unix_nano
+            item.start_time_unix_nano = NOW
+    rows = compare(*requests)
     assert (rows["spans_v2"], rows["resources"], rows["attribute_keys"]) == (3, 3, 22)
 
 

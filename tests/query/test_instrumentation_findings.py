@@ -130,7 +130,6 @@ HARMLESS = {
     "small skew": partial(skewed, at=-5),
     "served after a timeout": partial(skewed, at=2000, error=True),
     "browser clock": partial(skewed, at=2000, resource=RESOURCE | {"browser.mobile": True}),
-    "import": lambda t: t.add("web", SERVER, at=-100 * 86_400_000),
 }
 
 

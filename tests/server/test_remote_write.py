@@ -25,7 +25,7 @@ BAD = {"__name__": "bad"}
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
-    limits = ("--max-body=1MiB", "--max-items=1000", "--tenant-rates=limited=1points/s")
+    limits = ("--max-body=4MiB", "--max-items=1000", "--tenant-rates=limited=1points/s")
     with running_server("up", tmp_path_factory.mktemp("write") / "data", "--no-self-tracing", *limits) as server:
         yield server
 
@@ -62,7 +62,7 @@ def test_invalid_samples_are_reported_and_the_others_stored(server, tenant):
         (encode_series(BAD, SAMPLES, encode_label(b"a", b"1") * 2), "repeated label name (metric 'bad')"),
         (encode_series(BAD, SAMPLES, encode_label(b"a", b"\xff")), "not UTF-8"),
         (encode_series({**BAD, "": "a"}, SAMPLES), "empty label name"),
-        (encode_series({**BAD, "a": "x" * 65_537}, SAMPLES), "more than 65536 bytes"),
+        (encode_series({**BAD, "a": "x" * ((2 << 20) + 1)}, SAMPLES), "more than 2097152 bytes"),
         (encode_series(BAD | {f"label{index}": "x" for index in range(1024)}, SAMPLES), "more than 1024 labels"),
         (encode_series(BAD, [], encode_field(0x22, b"")), "set send_native_histograms to false"),
         *((encode_series(BAD, [(at, 1)]), "older than 30 days") for at in (-1, START - 31 * 86_400_000, 2**62)),
@@ -93,9 +93,9 @@ def test_invalid_samples_are_reported_and_the_others_stored(server, tenant):
         (bytes(cramjam.snappy.compress(UP)), {}, 400, "block format"),
         (compress(UP[:-1]), {}, 400, "not a protobuf"),
         (compress(encode_field(0x0A, b"\xff")), {}, 400, "not a protobuf"),
-        (encode_varint(2 << 20), {}, 413, "after decompression"),
+        (encode_varint(5 << 20), {}, 413, "after decompression"),
         (compress(encode_series({}, []) * 1001), {}, 413, "max_items"),
-        (compress(encode_series({**BAD, "a": "x" * 2000}, SAMPLES * 900)), {}, 413, "labels of each sample"),
+        (compress(encode_series({**BAD, "a": "x" * 8000}, SAMPLES * 900)), {}, 413, "labels of each sample"),
     ],
     ids=lambda value: "body" if isinstance(value, bytes) else None,
 )

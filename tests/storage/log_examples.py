@@ -6,6 +6,7 @@ from functools import partial
 from tests.support import logs
 from tests.support.clock import NOW
 from tests.support.logs import DEBUG, ERROR, FATAL, INFO, TRACE, WARN
+from tests.support.shortening import LIMIT, shortened
 
 TRACE_ID, SPAN_ID, OTHER_TRACE_ID = "4bf92f3577b34da6a3ce929d0e0e4736", "00f067aa0ba902b7", "ab" * 16
 IDS = {"trace_id": TRACE_ID, "span_id": SPAN_ID}
@@ -13,7 +14,6 @@ NO_IDS = {"trace_id": "0" * 32, "span_id": "0" * 16}
 IMPLAUSIBLE_TIME, NO_TIME, DERIVED_SEVERITY, CUT, STRUCTURED, DERIVED_ID, EXCEPTION, INVALID_ID = (
     1 << bit for bit in range(8)
 )
-LIMIT = 65_536
 
 PYTHON_STACK = 'Traceback (most recent call last):\n  File "app.py", line 3, in <module>\nKeyError: 7'
 JAVA_STACK = "java.io.IOException: closed\n\tat shop.Cart.load(Cart.java:41) ~[shop.jar:1.0]\n"
@@ -263,10 +263,10 @@ EXAMPLES = {
         }.items()
     },
     "no stack trace": (record("starts\n  at noon\nat home (maybe)"), {"marks": 0}),
-    "long body": (record("x" + "é" * (1 << 19)), {"body": "x" + "é" * (LIMIT // 2 - 1), "marks": CUT}),
+    "long body": (record("x" + "é" * LIMIT), {"body": shortened("x" + "é" * LIMIT), "marks": CUT}),
     "long JSON": (
         record(line({"big": "x" * (LIMIT + 1), "msg": "m"})),
-        {"body": "m", "attributes": {"big": "x" * LIMIT}, "marks": CUT | STRUCTURED},
+        {"body": "m", "attributes": {"big": shortened("x" * (LIMIT + 1))}, "marks": CUT | STRUCTURED},
     ),
     "many attributes": (
         record(

@@ -93,7 +93,7 @@ def test_implausible_start_time_is_replaced_and_can_be_restored(store, tmp_path)
     now = time.time_ns()
     starts = {
         0: 1,
-        now - 40 * 86400 * SECOND: 1,
+        946_684_800 * SECOND: 1,
         now - 10 * 86400 * SECOND: 0,
         now + 2 * 3600 * SECOND: 1,
         2**64 - 1: 1,

@@ -1,12 +1,12 @@
 import pytest
-from opentelemetry.proto.common.v1.common_pb2 import AnyValue, ArrayValue, KeyValue, KeyValueList
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
 
+from tests.support.shortening import LIMIT, shortened
 from tests.support.spans import key_values, request, segment, span
 
 pytestmark = pytest.mark.slow
 
-LIMIT = 65_536
+SHORTENED_BYTES = len(shortened("x" * (LIMIT + 1)).encode())
 
 
 def insert_and_select(store, directory, large_span, *columns):
@@ -18,16 +18,12 @@ def insert_and_select(store, directory, large_span, *columns):
 
 
 @pytest.mark.parametrize(
-    ("value", "stored_value"),
-    [
-        ("x" * LIMIT, "x" * LIMIT),
-        ("x" * (LIMIT + 1), "x" * LIMIT),
-        ("x" + "é" * LIMIT, "x" + "é" * (LIMIT // 2 - 1)),
-        ("xx" + "😀" * LIMIT, "xx" + "😀" * (LIMIT // 4 - 1)),
-    ],
+    "value",
+    ["x" * LIMIT, "x" * (LIMIT + 1), "x" + "é" * LIMIT, "xx" + "😀" * LIMIT + "x"],
     ids=["within the limit", "one byte per character", "two bytes per character", "four bytes per character"],
 )
-def test_long_text_is_truncated(store, tmp_path, value, stored_value):
+def test_long_text_is_truncated(store, tmp_path, value):
+    stored_value = shortened(value)
     large_span = span(attributes={"short": "y", "long": value})
     row = insert_and_select(store, tmp_path, large_span, "attributes", "attribute_types", "marks", "dropped_attributes")
     assert row == {
@@ -35,23 +31,6 @@ def test_long_text_is_truncated(store, tmp_path, value, stored_value):
         "attribute_types": "ss",
         "marks": 0 if value == stored_value else 8,
         "dropped_attributes": 0,
-    }
-
-
-def test_long_bytes_are_truncated_and_long_lists_and_maps_are_dropped(store, tmp_path):
-    large_span, text = span(), AnyValue(string_value="x" * (LIMIT - 10))
-    values = {
-        "bytes": AnyValue(bytes_value=b"x" * (LIMIT + 1)),
-        "list": AnyValue(array_value=ArrayValue(values=[text, text])),
-        "map": AnyValue(kvlist_value=KeyValueList(values=[KeyValue(key="k", value=text)] * 2)),
-        "short": AnyValue(array_value=ArrayValue(values=[AnyValue(int_value=1)])),
-    }
-    large_span.attributes.extend(KeyValue(key=key, value=value) for key, value in values.items())
-    lengths = "mapApply((k, v) -> (k, length(base64Decode(v))), attributes) AS lengths"
-    assert insert_and_select(store, tmp_path, large_span, lengths, "attribute_types AS types", "marks") == {
-        "lengths": {"bytes": LIMIT, "list": 0, "map": 0, "short": len(values["short"].array_value.SerializeToString())},
-        "types": "xaka",
-        "marks": 8,
     }
 
 
@@ -88,7 +67,7 @@ def test_long_values_of_events_and_links_mark_the_span(store, tmp_path, column):
     large_span, long = span(), key_values({"long": "x" * (LIMIT + 1)})
     (large_span.events.add() if column == "events" else large_span.links.add()).attributes.extend(long)
     assert insert_and_select(store, tmp_path, large_span, f"length({column}[1].attributes['long']) AS n", "marks") == {
-        "n": LIMIT,
+        "n": SHORTENED_BYTES,
         "marks": 8,
     }
 
@@ -104,7 +83,7 @@ def test_resources_have_the_same_limits(store, tmp_path):
         "SELECT length(attributes) AS count, length(attributes['key0000']) AS long, dropped_attributes AS dropped, "
         "length(attribute_types) AS types, id = (SELECT resource_id FROM all_spans) AS is_referenced FROM resources"
     )
-    assert row == {"count": 1024, "long": LIMIT, "dropped": 7, "types": 1024, "is_referenced": 1}
+    assert row == {"count": 1024, "long": SHORTENED_BYTES, "dropped": 7, "types": 1024, "is_referenced": 1}
 
 
 def test_truncated_resources_do_not_mark_spans_and_names_are_not_truncated(store, tmp_path):

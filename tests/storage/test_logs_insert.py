@@ -13,7 +13,7 @@ pytestmark = pytest.mark.slow
 
 DAY = 86_400 * SECOND
 NOW = clock.NOW // (60 * SECOND) * 60 * SECOND
-TIMES = [(NOW - 5, NOW - 1), (0, NOW - 1), (0, 0), (NOW - 31 * DAY, NOW), (NOW + DAY, 0)]
+TIMES = [(NOW - 5, NOW - 1), (0, NOW - 1), (0, 0), (DAY, NOW), (NOW + DAY, 0), (NOW - 31 * DAY, NOW)]
 SHAPES = [
     ["user 7 opened /a/b in 3 ms", "user 12, opened (/c) in 4 5 ms", "user a@b opened c\\d in 1e3 ms\nat 8"],
     ["user seven opened /a/b in 3 ms"],
@@ -65,8 +65,9 @@ def test_time_is_the_own_or_observed_one_or_the_arrival(stored):
         (-5, 0, 0),
         (-1, 0, NO_TIME),
         (0, 0, NO_TIME),
-        (0, -31 * DAY, IMPLAUSIBLE_TIME),
+        (0, DAY - NOW, IMPLAUSIBLE_TIME),
         (0, DAY, IMPLAUSIBLE_TIME),
+        (-31 * DAY, 0, 0),
     ]
 
 

@@ -25,9 +25,9 @@ def test_data_survives_a_clock_that_is_far_ahead_while_running_and_at_the_start(
         quiet = "--no-alerting", "--no-self-metrics", "--no-self-tracing"
         return running_server("up", data, *quiet, *options, cold=True, **clock.environment)
 
-    def send(server):
+    def send(server, shift=0):
         """Store a trace, which also wakes the merges of its tables."""
-        root = span(kind=SERVER, start=start)
+        root = span(kind=SERVER, start=start + shift * SECOND)
         server.export(request({"web": [root]}))
         return f"/api/v1/traces/{root.trace_id.hex()}"
 
@@ -38,7 +38,7 @@ def test_data_survives_a_clock_that_is_far_ahead_while_running_and_at_the_start(
         first = send(server)
         eventually(lambda: is_stored(server, first))
         clock.shift(45 * DAY)
-        send(server)
+        send(server, 45 * DAY)
         eventually(lambda: HOLD in server.log)
         clock.shift(0)
         eventually(lambda: RELEASE in server.log and "the clock was set back" in server.log)

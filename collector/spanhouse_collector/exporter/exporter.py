@@ -17,7 +17,6 @@ from spanhouse_storage.lost_parts import insert_and_compare, may_have_lost_parts
 from spanhouse_collector.exporter.deduplication_window import MAX_SAFE_SEGMENTS, DeduplicationWindow
 from spanhouse_collector.exporter.isolation import FaultIsolation
 from spanhouse_collector.exporter.partial_inserts import may_have_forgotten
-from spanhouse_collector.exporter.series_limits import RefusedPoints
 from spanhouse_collector.exporter.shard_inserts import ShardInserts
 from spanhouse_collector.internal_telemetry.metrics import SignalMetrics
 from spanhouse_collector.internal_telemetry.slow_spans import trace_if_slow
@@ -57,7 +56,6 @@ class Exporter:
         self._metrics = metrics
         self._insert_limiter = insert_limiter
         self._window = window
-        self._refused_points = RefusedPoints(signal, store)
         self._stopping = asyncio.Event()
         self._delay = _INITIAL_DELAY
         self._error: str | None = None
@@ -208,7 +206,7 @@ class Exporter:
             self._metrics.load_age.observe(age)
             self._metrics.ingest_lag.observe(segment.age)
         self._metrics.count_segment("stored")
-        self._metrics.stored_items.inc(self._refused_points.subtract_from(segment.items))
+        self._metrics.stored_items.inc(segment.items)
         if self._error is not None:
             logger.info("segment %s: stored, the export works again", segment.path.name)
         self._error = None

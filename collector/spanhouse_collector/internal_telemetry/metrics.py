@@ -70,7 +70,7 @@ class CollectorMetrics(DeclaredMetrics):
         "spanhouse_metric_points_rejected_total",
         "points",
         "Metric points of acknowledged requests that were not stored: with an untrusted time, without a name or a "
-        "value, or inconsistent histograms.",
+        "value, inconsistent histograms, or beyond `max_series`.",
         ("tenant",),
     )
     accepted_records = counter(
@@ -220,7 +220,7 @@ class CollectorMetrics(DeclaredMetrics):
     refused_points = gauge(
         "spanhouse_metric_points_refused",
         "points",
-        "Acknowledged metric points that were dropped because their metric has `max_series` series, within "
+        "Metric points that were rejected because their metric has `max_series` series, within "
         "`retention_hours`. Each collector reports the points of all: use `max by (tenant)`, not the sum. Tenants that "
         "have not sent to this collector since it started are `other`.",
         ("tenant",),

@@ -11,8 +11,8 @@ from spanhouse_storage.engine import interface
 lazy from spanhouse_native import ItemCounts, check_metrics
 
 from spanhouse_collector.signals.signal import (
+    MAX_DELAY,
     TRUSTED_FUTURE,
-    TRUSTED_PAST,
     Arrival,
     OtlpSignal,
     ValidationResult,
@@ -32,7 +32,7 @@ _MAX_ITEM_BYTES = 16 << 20  # a bucket count of one byte takes eight bytes in me
 
 
 def _check(body: bytes, arrival: Arrival) -> ItemCounts:
-    earliest = max(0, arrival.time - TRUSTED_PAST, arrival.retention_start)
+    earliest = max(0, arrival.time - MAX_DELAY, arrival.retention_start)
     return check_metrics(body, earliest, arrival.time + TRUSTED_FUTURE + 1)
 
 

@@ -7,6 +7,7 @@ from itertools import chain, repeat
 
 from opentelemetry.proto.collector.logs.v1.logs_service_pb2 import ExportLogsServiceRequest, ExportLogsServiceResponse
 from spanhouse_storage.engine import interface
+from spanhouse_storage.semantics.span_columns import EARLIEST_TIME
 lazy from spanhouse_native import ItemCounts, check_logs
 
 from spanhouse_collector.signals.signal import Arrival, OtlpSignal, SegmentTables, ValidationResult
@@ -16,7 +17,7 @@ _IS_TOO_OLD, _LACKS_TIME = 1, 2  # verdicts of the module
 
 
 def _check(body: bytes, arrival: Arrival) -> ItemCounts:
-    return check_logs(body, arrival.too_old.start, arrival.too_old.stop)
+    return check_logs(body, EARLIEST_TIME, max(0, arrival.retention_start))
 
 
 def _conclude(body: bytes, counts: ItemCounts, arrival: Arrival) -> ValidationResult:
@@ -66,7 +67,7 @@ LOGS = OtlpSignal(
     grpc_service="opentelemetry.proto.collector.logs.v1.LogsService",
     item_tags=(frozenset({0x0A}), frozenset({0x12}), frozenset({0x12})),
     retention_field="logs",
-    max_item_bytes=1 << 30,  # up to max_body, because long bodies are cut later
+    max_item_bytes=1 << 30,  # up to max_body, because long bodies are shortened later
     check=_check,
     conclude=_conclude,
     tables=SegmentTables("logs", "log_arrivals"),

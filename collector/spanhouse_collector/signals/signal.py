@@ -8,9 +8,10 @@ from typing import Any, NamedTuple, Protocol
 from google.protobuf.message import Message
 from spanhouse_storage.engine.interface import Signal
 
-# Timestamps are trusted from 30 days before to one hour after the arrival of a request.
-TRUSTED_PAST = 30 * 86_400 * 10**9
+# The clock of a sender is wrong if it is more than an hour ahead, or before `EARLIEST_TIME`.
 TRUSTED_FUTURE = 3_600 * 10**9
+MAX_DELAY = 30 * 86_400 * 10**9
+"""Older points are refused, and older spans are archived unless they are within their retention (docs/adr/0006)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -19,11 +20,6 @@ class Arrival:
 
     time: int
     retention_start: int = 0
-
-    @property
-    def too_old(self) -> range:
-        """The times that are plausible, but beyond the retention."""
-        return range(max(0, self.time - TRUSTED_PAST), max(0, self.retention_start))
 
 
 class Repairs:
@@ -44,8 +40,8 @@ class ValidationResult:
     """The number of items (spans, metric points or log records) in a request, and what was wrong with them.
 
     rejected: number of items that will not be stored. message: the reasons, for the sender. repairs: number of repaired
-    values. body: the request to store, if it differs from the one that was sent. has_refusals: whether some of the
-    rejected items were not allowed to reach their tenant. earliest, trace_ids: see `Content`; by default, unknown.
+    values. body: the request to store, if it differs from the one that was sent. shortened: number of values and
+    lists that are stored in part. earliest, trace_ids: see `Content`; by default, unknown.
     """
 
     items: int
@@ -53,7 +49,7 @@ class ValidationResult:
     message: str = ""
     repairs: int = 0
     body: bytes | None = field(default=None, compare=False, repr=False)
-    has_refusals: bool = False
+    shortened: int = 0
     earliest: int = field(default=0, compare=False, repr=False)
     trace_ids: bytes | None = field(default=None, compare=False, repr=False)
 
@@ -64,7 +60,18 @@ class ValidationResult:
             return parts[0]
         message = "; ".join(dict.fromkeys(part.message for part in parts if part.message))
         items, rejected = sum(part.items for part in parts), sum(part.rejected for part in parts)
-        return ValidationResult(items, rejected, message, has_refusals=any(part.has_refusals for part in parts))
+        return ValidationResult(items, rejected, message, shortened=sum(part.shortened for part in parts))
+
+    @property
+    def is_complete(self) -> bool:
+        return not self.rejected and not self.shortened
+
+    def with_shortened(self, count: int) -> ValidationResult:
+        """Return a copy of this result that tells the sender how many values and lists are stored in part."""
+        if not count:
+            return self
+        summary = f"stored in part: {count} values above 2 MiB, or lists above 1,024 attributes, events or links"
+        return replace(self, shortened=count, message="; ".join(filter(None, (summary, self.message))))
 
     def with_repairs(self, repairs: Repairs) -> ValidationResult:
         """Return a copy of this result that also counts and mentions values that were repaired elsewhere."""
@@ -79,10 +86,14 @@ class Counts(Protocol):
     """What spanhouse-native has found in a request.
 
     messages: number of protobuf messages except attribute values. values: number of these, and of the messages in them.
+    shortened: number of values and lists that are stored in part. repeated_bytes: the size of the text that is stored
+    for each item, although the request has it once.
     """
 
     messages: int
     values: int
+    shortened: int
+    repeated_bytes: int
 
 
 class SegmentTables(NamedTuple):

@@ -5,24 +5,32 @@ from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import (
     ExportTraceServiceResponse,
 )
 from spanhouse_storage.engine import interface
+from spanhouse_storage.semantics.span_columns import EARLIEST_TIME
 lazy from spanhouse_native import TraceCounts, check_traces
 
-from spanhouse_collector.signals.signal import Arrival, OtlpSignal, SegmentTables, ValidationResult
+from spanhouse_collector.signals.signal import MAX_DELAY, Arrival, OtlpSignal, SegmentTables, ValidationResult
 
 INVALID_IDS = "with an invalid id: trace_id must be 16 bytes and span_id 8 bytes, neither all zero"
 TOO_OLD = "older than retention_spans"
 
 
 def _check(body: bytes, arrival: Arrival) -> TraceCounts:
-    return check_traces(body, arrival.too_old.start, arrival.too_old.stop)
+    return check_traces(body, max(0, arrival.time - MAX_DELAY), max(0, arrival.retention_start))
 
 
-def _conclude(_: bytes, counts: TraceCounts, arrival: Arrival) -> ValidationResult:
+def _count_archived(body: bytes, counts: TraceCounts, arrival: Arrival) -> int:
+    end = min(arrival.time - MAX_DELAY, arrival.retention_start)
+    return check_traces(body, EARLIEST_TIME, end).too_old if counts.earliest < end else 0
+
+
+def _conclude(body: bytes, counts: TraceCounts, arrival: Arrival) -> ValidationResult:
     rejected, message = counts.invalid_ids + counts.too_old, ""
     if rejected:
         errors = {INVALID_IDS: counts.invalid_ids, TOO_OLD: counts.too_old}
         reasons = "; ".join(f"{count} {error}" for error, count in errors.items() if count)
         message = f"spans rejected: {rejected} of {counts.spans}: {reasons}"
+    if archived := _count_archived(body, counts, arrival):
+        message = "; ".join(filter(None, (message, f"spans archived: {archived} {TOO_OLD} open only by trace id")))
     # A span with implausible times is stored at its arrival.
     earliest = min(counts.earliest, arrival.time)
     return ValidationResult(counts.spans, rejected, message, earliest=earliest, trace_ids=counts.trace_ids)

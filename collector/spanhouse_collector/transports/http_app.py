@@ -37,7 +37,7 @@ _PATHS = ", ".join([*(signal.http_path for signal in SIGNALS.values()), _ZIPKIN_
 
 
 class _ZipkinEndpoint(OtlpEndpoint):
-    """Receives spans in Zipkin's format. Like Zipkin it answers with 202, without the number of rejected spans."""
+    """Receives spans in Zipkin's format. Like Zipkin, it answers with 202."""
 
     transport = "zipkin"
     media_types = (JSON,)
@@ -50,7 +50,7 @@ class _ZipkinEndpoint(OtlpEndpoint):
         return request_from_zipkin(body, repairs, self._recent_spans, tenant)
 
     def _success_response(self, result: ValidationResult, media_type: str) -> Response:
-        if result.has_refusals:  # the protocol has no partial success
+        if not result.is_complete:  # the protocol has no partial success
             message = f"accepted {result.items - result.rejected} spans; {result.message}"
             return error_response(MalformedRequest(message), JSON)
         return Response(status_code=HTTPStatus.ACCEPTED)

@@ -182,7 +182,7 @@ class PlainTextEndpoint(OtlpEndpoint):
     item_name: str
 
     def _success_response(self, result: ValidationResult, media_type: str) -> Response:
-        if not result.rejected:
+        if result.is_complete:
             return Response(status_code=HTTPStatus.NO_CONTENT)
         # The protocols have no partial success. After this status, senders log the text and do not retry.
         message = f"accepted {result.items - result.rejected} {self.item_name}; {result.message}"

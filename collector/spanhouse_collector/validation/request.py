@@ -9,11 +9,14 @@ from typing import NamedTuple
 
 from google.protobuf.message import DecodeError
 
-from spanhouse_collector.errors import MalformedRequest, too_many_items
+from spanhouse_collector.errors import MalformedRequest, PayloadTooLarge, too_many_items
 from spanhouse_collector.signals import Arrival, OtlpSignal, Repairs, ValidationResult
+from spanhouse_collector.signals.signal import Counts
 from spanhouse_collector.validation.message_count import check_message_count
 from spanhouse_collector.validation.repair import repair_request
 from spanhouse_collector.validation.splitting import split_request
+
+_MAX_REPEATED_BYTES = 128 << 20  # see native/src/repetition.rs
 
 
 class ValidRequest(NamedTuple):
@@ -37,7 +40,7 @@ def validate_request(signal: OtlpSignal, body: bytes, max_items: int, arrival: A
     total = ValidationResult.total([result for _, result in parts])
     if repairs.count and total.rejected == total.items:  # more likely another kind of request than a damaged one
         raise MalformedRequest(f"the body is not a protobuf {signal.request_type.DESCRIPTOR.name}: {repairs.example}")
-    return ValidRequest(parts, total.with_repairs(repairs))
+    return ValidRequest(parts, total.with_shortened(total.shortened).with_repairs(repairs))
 
 
 def _validate_part(signal: OtlpSignal, body: bytes, arrival: Arrival, repairs: Repairs) -> ValidationResult:
@@ -47,7 +50,7 @@ def _validate_part(signal: OtlpSignal, body: bytes, arrival: Arrival, repairs: R
         check_message_count(signal, body)
         return _validate_rewritten(signal, body, arrival, repairs)
     check_message_count(signal, body, counts)
-    return signal.conclude(body, counts, arrival)
+    return _conclude(signal, body, counts, arrival)
 
 
 def _validate_rewritten(signal: OtlpSignal, body: bytes, arrival: Arrival, repairs: Repairs) -> ValidationResult:
@@ -61,5 +64,15 @@ def _validate_rewritten(signal: OtlpSignal, body: bytes, arrival: Arrival, repai
         counts = signal.check(body, arrival)
     except (DecodeError, ValueError) as error:
         raise MalformedRequest(f"the body is not a protobuf {signal.request_type.DESCRIPTOR.name}: {error}") from error
-    result = signal.conclude(body, counts, arrival)
+    result = _conclude(signal, body, counts, arrival)
     return result if result.body is not None else replace(result, body=body)
+
+
+def _conclude(signal: OtlpSignal, body: bytes, counts: Counts, arrival: Arrival) -> ValidationResult:
+    if counts.repeated_bytes > _MAX_REPEATED_BYTES:
+        raise PayloadTooLarge(
+            f"scopes, and names and descriptions of services and metrics, take more than {_MAX_REPEATED_BYTES >> 20} "
+            f"MiB when they are repeated for all {signal.item_name}; shorten them, or send smaller batches"
+        )
+    result = signal.conclude(body, counts, arrival)
+    return replace(result, shortened=counts.shortened) if counts.shortened else result

@@ -169,6 +169,8 @@ LOAD_SETTINGS: Settings = {
     "max_insert_block_size": 1_048_576,
     "min_insert_block_size_rows": 1_048_576,
     "min_insert_block_size_bytes": 1 << 30,
+    # An import can have data of every day within the retention.
+    "max_partitions_per_insert_block": 0,
     "max_insert_threads": 1,
     "max_threads": 1,
 }

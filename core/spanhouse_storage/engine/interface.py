@@ -19,15 +19,13 @@ class Signal:
     """A kind of OTLP data, traces, metrics or logs.
 
     name: spanhouse-native converts the data with its function `convert_NAME`.
-    has_series_limits: whether inserts drop the new series of a metric beyond `max_series`.
     """
 
     name: str
-    has_series_limits: bool = False
 
 
 TRACES = Signal("traces")
-METRICS = Signal("metrics", has_series_limits=True)
+METRICS = Signal("metrics")
 LOGS = Signal("logs")
 
 

@@ -2,9 +2,7 @@
 
 from functools import cache
 from importlib.metadata import version
-from typing import NamedTuple
 
-from clickhouse_connect.driver.client import Client
 lazy import spanhouse_native
 
 from spanhouse_storage.config import NO_OVERRIDES, SpanOverrides
@@ -12,28 +10,6 @@ from spanhouse_storage.engine.interface import TRACES, Signal
 from spanhouse_storage.errors import DataRefused, StoreError
 
 _SCHEMA = 43  # the latest migration that changed the blocks or the arguments
-
-_FULL_METRICS = "SELECT tenant, metric, services FROM metric_limits FINAL WHERE is_full"
-# Each insert reads these. The hour does not end now, so that all series continue after an outage of the store.
-_KNOWN_SERIES = """
-WITH (tenant, metric) IN (SELECT tenant, metric FROM metric_limits FINAL WHERE is_full) AS is_limited
-SELECT series FROM metric_series
-WHERE is_limited AND last_seen >= (SELECT least(now64(3), max(last_seen)) FROM metric_series WHERE is_limited)
-    - INTERVAL 1 HOUR
-"""
-
-
-class SeriesLimits(NamedTuple):
-    """The metrics that have reached `max_series`, and the ids of the series that may continue.
-
-    full_metrics: tenant, name, and the services that get no new series; none stands for all.
-    inserter: for whom the points of other series are counted, see `Store`.
-    """
-
-    full_metrics: list[tuple[str, str, list[str]]]
-    known_series: bytes
-    inserter: str
-
 
 type Blocks = list[tuple[str, bytes]]
 """Tables and their blocks in the format `Native`, in the order of their inserts."""
@@ -62,12 +38,6 @@ def find_problem() -> str | None:
     return None
 
 
-def read_series_limits(client: Client, inserter: str) -> SeriesLimits:
-    full_metrics = [(tenant, metric, names) for tenant, metric, names in client.query(_FULL_METRICS).result_rows]
-    known_series = client.raw_query(_KNOWN_SERIES, fmt="RowBinary") if full_metrics else b""
-    return SeriesLimits(full_metrics, known_series, inserter)
-
-
 @cache
 def _name_budgets() -> spanhouse_native.NameBudgets:
     return spanhouse_native.NameBudgets()
@@ -76,12 +46,12 @@ def _name_budgets() -> spanhouse_native.NameBudgets:
 def convert(
     signal: Signal,
     segment: bytes,
-    limits: SeriesLimits | None = None,
     shards: int = 1,
     overrides: SpanOverrides = NO_OVERRIDES,
+    span_retention: int = 0,
 ) -> list[Blocks]:
-    """Return the blocks of a WAL segment for each shard. limits: if the signal has them. Raises DataRefused."""
-    arguments = (shards, _name_budgets(), *overrides) if signal is TRACES else (*(limits or ()), shards)
+    """Return the blocks of a WAL segment for each shard. span_retention: seconds. Raises DataRefused."""
+    arguments = (shards, _name_budgets(), *overrides, span_retention) if signal is TRACES else (shards,)
     try:
         blocks: list[Blocks] = getattr(spanhouse_native, f"convert_{signal.name}")(segment, *arguments)
     except (ValueError, MemoryError, RuntimeError) as error:

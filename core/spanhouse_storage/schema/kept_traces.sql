@@ -1,6 +1,7 @@
 -- Traces that stay for `retention_important`.
 
 -- Copies of the traces that stay for `retention_important`. Only requests for a trace by its id read them.
+-- Imported spans that are too old for `spans_v2` are only here, and have their arrival as `ts`.
 
 -- The columns of `spans_v2`, in the same order, and `is_pinned`, which exempts a row from the retention.
 -- Concurrent copies can store a row twice, so queries remove duplicates.

@@ -51,8 +51,8 @@ CREATE TABLE metric_limits
 ENGINE = ReplacingMergeTree(at)
 ORDER BY (tenant, metric);
 
--- Points that were acknowledged and refused, because their metric had as many series as may be; inserter: who stored the
--- others of the request (Store.inserter).
+-- Points that were refused, because their metric had as many series as may be.
+-- inserter is empty in new rows. ClickHouse cannot remove a column from the key.
 CREATE TABLE metric_refused
 (
     tenant LowCardinality(String),

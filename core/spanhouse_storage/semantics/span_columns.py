@@ -15,8 +15,11 @@ KEY_TIME = "toDateTime(toStartOfInterval(ts, INTERVAL 10 SECOND))"
 KEY_INTERVAL = 10 * 10**9
 """The nanoseconds that have one `KEY_TIME`. Within them, spans are sorted by their trace id."""
 
+EARLIEST_TIME = 1_262_304_000 * 10**9
+"""The year 2010 in unix nanoseconds. Earlier times come from a wrong clock, as in native/src/frames.rs."""
+
 IMPLAUSIBLE_TIME = 1
-"""Bit of the column `marks`: `ts` is the arrival, because the reported times cannot be right."""
+"""Bit of the column `marks`: `ts` is the arrival, because the clock was wrong or the span is archived."""
 
 IMPLIED_FAILURE = 128
 """Bit of the column `marks`: the span has no status, but its attributes say that it has failed."""

@@ -3,8 +3,9 @@
 use std::borrow::Cow;
 
 use super::json::Parser;
-use crate::attributes::{Attribute, MAX_ITEMS, MAX_VALUE_BYTES, Value, cut_text};
+use crate::attributes::{Attribute, MAX_ITEMS, MAX_VALUE_BYTES, Value};
 use crate::error::{Error, Result};
+use crate::shortening::shorten_text;
 use crate::wire::{Reader, Wire};
 
 /// The key of an object or map is repeated for each of its members, so only this many characters are used.
@@ -38,7 +39,7 @@ impl<'a> Item<'a> {
 
     pub fn from_text(key: impl Into<Text<'a>>, text: Text<'a>, letter: u8) -> Self {
         let is_cut = text.len() > MAX_VALUE_BYTES;
-        let text = if is_cut { cut_text(&text).to_vec().into() } else { text };
+        let text = if is_cut { shorten_text(&text, MAX_VALUE_BYTES).into_owned().into() } else { text };
         Self { key: key.into(), text, letter, is_cut, distance_to_end: 0 }
     }
 
@@ -59,16 +60,18 @@ impl<'a> Item<'a> {
 }
 
 /// Calls `read` with the greatest depth at which it appends at most `MAX_ITEMS`, or else with a depth of two.
+/// Without a budget for keys, the depth is one.
 #[inline(always)]
 pub fn read_deepest<'a, T>(
     items: &mut Vec<Item<'a>>,
     prefix_budget: &mut usize,
     read: impl Fn(usize, &mut Vec<Item<'a>>, &mut usize) -> T,
 ) -> T {
-    let (start, budget, mut depth) = (items.len(), *prefix_budget, MAX_DEPTH);
+    let (start, budget) = (items.len(), *prefix_budget);
+    let mut depth = if budget > 0 { MAX_DEPTH } else { 1 };
     loop {
         let result = read(depth, items, prefix_budget);
-        if depth == 2 || items.len() - start <= MAX_ITEMS {
+        if depth <= 2 || items.len() - start <= MAX_ITEMS {
             return result;
         }
         items.truncate(start);
@@ -141,7 +144,7 @@ pub fn add_json<'a>(text: &'a [u8], depth: usize, items: &mut Vec<Item<'a>>, pre
         return Ok(());
     }
     items.truncate(start);
-    if *prefix_budget > 0 { Ok(()) } else { Err(Error::TooLarge) }
+    if *prefix_budget > 0 || depth == 1 { Ok(()) } else { Err(Error::TooLarge) }
 }
 
 fn add_json_value<'a>(

@@ -20,22 +20,29 @@ pub use json::Parser;
 use record::Record;
 pub use text::compile;
 
-use crate::block::{Block, MAX_REPEATED_BYTES};
-use crate::error::Result;
+use crate::block::Block;
+use crate::error::{Error, Result};
 use crate::frames::read_frames;
+use crate::repetition::{max_repeated_bytes, require_few_repetitions};
 use crate::resources::{read_resources, resources_block};
-use crate::scopes::read_scopes;
+use crate::scopes::{read_scopes, repeated_bytes};
 
 /// Returns the blocks for each shard, in the order in which they must be inserted.
 pub fn convert(segment: &[u8], shards: u32) -> Result<Vec<Vec<Block>>> {
     let frames = read_frames(segment)?;
     let resources = read_resources(&frames)?;
     let scopes = read_scopes(&resources)?;
+    require_few_repetitions(repeated_bytes(&scopes), &frames)?;
     let mut records = Vec::with_capacity(scopes.iter().map(|scope| scope.items.len()).sum());
-    let mut prefix_budget = MAX_REPEATED_BYTES;
+    let mut prefix_budget = max_repeated_bytes(&frames);
     for scope in &scopes {
         for message in &scope.items {
-            records.push(Record::read(scope, message, records.len() as u32, &mut prefix_budget)?);
+            let position = records.len() as u32;
+            records.push(match Record::read(scope, message, position, &mut prefix_budget) {
+                // A single request cannot be divided, so its remaining objects each stay one value.
+                Err(Error::TooLarge) if frames.len() == 1 => Record::read(scope, message, position, &mut 0)?,
+                record => record?,
+            });
         }
     }
     let arrived = frames.first().map_or(0, |frame| frame.received_at);

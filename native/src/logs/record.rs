@@ -170,6 +170,11 @@ impl<'a> Record<'a> {
         })
     }
 
+    /// Returns whether more was sent than is stored.
+    pub fn is_truncated(&self) -> bool {
+        self.marks & marks::TRUNCATED != 0
+    }
+
     pub fn tenant(&self) -> &'a [u8] {
         self.scope.resource.frame.tenant
     }

@@ -3,11 +3,12 @@
 use std::ops::Range;
 
 use super::histograms::{ExponentialHistogram, Histogram};
-use super::metric::Kind;
+use super::metric::{Kind, read_metrics, repeated_bytes};
 use super::numbers::Number;
 use super::point::{Fault, Point, Values};
 use super::summaries::Summary;
 use crate::error::{Error, Result};
+use crate::resources::read_request;
 use crate::validation::{Validator, Verdicts, validate_text};
 use crate::wire::Wire;
 
@@ -15,6 +16,7 @@ use crate::wire::Wire;
 pub fn check(validator: &mut Validator, body: &[u8], valid_times: Range<u64>) -> Result<Verdicts> {
     let mut verdicts = Verdicts::default();
     validator.request(body, |validator, metric| check_metric(validator, metric, &valid_times, &mut verdicts))?;
+    validator.repeated_bytes = repeated_bytes(&read_metrics(&read_request(body)?)?)?;
     Ok(verdicts)
 }
 

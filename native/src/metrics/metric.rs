@@ -1,5 +1,11 @@
 //! Decoding of the metrics in OTLP requests. Their points stay serialized.
 
+use foldhash::HashSet;
+
+use super::histograms::{ExponentialHistogram, Histogram};
+use super::numbers::Number;
+use super::point::Row;
+use super::summaries::Summary;
 use crate::error::Result;
 use crate::hash::SipHash;
 use crate::resources::Resource;
@@ -8,6 +14,8 @@ use crate::wire::{Reader, Wire};
 pub const KIND_TYPE: &str =
     "Enum8('gauge' = 1, 'sum' = 2, 'histogram' = 3, 'exponential_histogram' = 4, 'summary' = 5)";
 pub const TEMPORALITY_TYPE: &str = "Enum8('unspecified' = 0, 'delta' = 1, 'cumulative' = 2)";
+/// OpenTelemetry allows no longer names. Up to this size, no text of a metric counts as repeated.
+const USUAL_BYTES: usize = 255;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Kind {
@@ -60,6 +68,32 @@ impl<'a> Metric<'a> {
     pub fn series_id(&self, attributes_hash: u64) -> u64 {
         self.identity.and(SipHash::of(&attributes_hash.to_le_bytes())).0
     }
+
+    /// Returns the id of the series of a serialized point.
+    pub fn series_of(&self, point: &[u8]) -> Result<u64> {
+        Ok(match self.kind {
+            Kind::Gauge | Kind::Sum => Row::<Number>::read(self, point)?.series,
+            Kind::Histogram => Row::<Histogram>::read(self, point)?.series,
+            Kind::ExponentialHistogram => Row::<ExponentialHistogram>::read(self, point)?.series,
+            Kind::Summary => Row::<Summary>::read(self, point)?.series,
+        })
+    }
+}
+
+/// Returns the size of the unusually long texts of metrics: names for each point, and the others for each series.
+pub fn repeated_bytes(metrics: &[Metric]) -> Result<usize> {
+    let (mut total, mut series) = (0usize, HashSet::default());
+    for metric in metrics {
+        total += metric.name.len().saturating_sub(USUAL_BYTES) * metric.points.len();
+        let texts = [metric.unit, metric.description, metric.resource.service, metric.scope_name];
+        let series_bytes = texts.map(<[u8]>::len).iter().sum::<usize>().saturating_sub(USUAL_BYTES);
+        if series_bytes > 0 {
+            for point in &metric.points {
+                total += series_bytes * usize::from(series.insert(metric.series_of(point)?));
+            }
+        }
+    }
+    Ok(total)
 }
 
 /// The content of the field of a `Metric` that has its points.

@@ -12,36 +12,30 @@ mod summaries;
 
 pub use check::check;
 use histograms::{ExponentialHistogram, Histogram};
-pub use limits::{FullMetric, SeriesLimits};
-use metric::{Kind, Metric, read_metrics};
+pub use limits::{FullMetric, RefusedPoints, SeriesLimits};
+use metric::{Kind, read_metrics, repeated_bytes};
 use numbers::Number;
 use point::{Row, Values, add_points};
 use series::SeriesIndex;
 use summaries::Summary;
 
-use crate::block::{Block, MAX_REPEATED_BYTES, group_by};
-use crate::error::{Error, Result};
+use crate::block::{Block, group_by};
+use crate::error::Result;
 use crate::frames::read_frames;
 use crate::hash::jump_hash;
+use crate::repetition::require_few_repetitions;
 use crate::resources::{read_resources, resources_block};
-
-/// OpenTelemetry allows no longer names. They are stored, but take time for each of their points.
-const USUAL_NAME_BYTES: usize = 255;
 
 /// Returns the blocks for each shard, in the order in which they must be inserted.
 ///
 /// Queries find points through their series, so these follow the points and resources. `metric_arrivals` comes last,
 /// because it tells rollups and caches that the other rows are there.
-pub fn convert(segment: &[u8], limits: &SeriesLimits, shards: u32) -> Result<Vec<Vec<Block>>> {
+pub fn convert(segment: &[u8], shards: u32) -> Result<Vec<Vec<Block>>> {
     let frames = read_frames(segment)?;
     let resources = read_resources(&frames)?;
     let metrics = read_metrics(&resources)?;
-    let name_bytes =
-        |metric: &Metric| metric.name.len().saturating_sub(USUAL_NAME_BYTES).saturating_mul(metric.points.len());
-    if metrics.iter().map(name_bytes).fold(0, usize::saturating_add) > MAX_REPEATED_BYTES {
-        return Err(Error::TooLarge);
-    }
-    let mut index = SeriesIndex::new(limits);
+    require_few_repetitions(repeated_bytes(&metrics)?, &frames)?;
+    let mut index = SeriesIndex::default();
     let [mut numbers, mut histograms, mut exponential_histograms, mut summaries] =
         [Number::TABLE, Histogram::TABLE, ExponentialHistogram::TABLE, Summary::TABLE]
             .map(|table| Vec::from_iter((0..shards).map(|_| Block::new(table, 0))));
@@ -63,12 +57,11 @@ pub fn convert(segment: &[u8], limits: &SeriesLimits, shards: u32) -> Result<Vec
         let only_metrics = vec![true; senders.rows];
         senders.column("only_metrics", "UInt8").fixed(only_metrics);
         blocks.push(senders);
-        blocks.push(index.series_block(|series| jump_hash(series, shards) == shard)?);
-        blocks.extend((shard == 0).then(|| index.refused_block()));
+        blocks.push(index.series_block(|series| jump_hash(series, shards) == shard));
         blocks.push(index.arrivals_block());
-        Ok(blocks)
+        blocks
     };
-    (0..shards).map(blocks_of).collect()
+    Ok((0..shards).map(blocks_of).collect())
 }
 
 /// Adds each point to the block of its series' shard. The points keep their order.

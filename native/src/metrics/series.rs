@@ -1,20 +1,16 @@
-//! The tables that summarize points: `metric_series`, `metric_refused` and `metric_arrivals`.
+//! The tables that summarize points: `metric_series` and `metric_arrivals`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use foldhash::HashMap;
 
-use super::limits::SeriesLimits;
 use super::metric::{KIND_TYPE, Metric, TEMPORALITY_TYPE};
 use super::point::{Row, Values, to_milliseconds};
-use crate::attributes::{Attributes, MAX_VALUE_BYTES, Value};
-use crate::block::{Block, MAX_REPEATED_BYTES, MILLISECONDS, SECONDS, TEXT};
-use crate::error::{Error, Result};
+use crate::attributes::Attributes;
+use crate::block::{Block, MILLISECONDS, SECONDS, TEXT};
+use crate::error::Result;
 use crate::frames::{HOUR, MILLISECOND, SECOND, is_plausible};
 use crate::wire::{Reader, Wire};
-
-/// The tag and length of an array or a map count as part of its size.
-const MAX_NESTED_BYTES: usize = MAX_VALUE_BYTES - 4;
 
 /// A series, as the first request of a segment that has it describes it.
 struct Series<'a> {
@@ -28,21 +24,15 @@ struct Series<'a> {
 }
 
 /// The series of the points that were read, and the hours in which they have points.
+#[derive(Default)]
 pub struct SeriesIndex<'a> {
-    limits: &'a SeriesLimits<'a>,
     series: Vec<Series<'a>>,
-    /// Numbers of points by tenant, metric and the start of the hour of their arrival.
-    refused_points: BTreeMap<(&'a [u8], &'a [u8], u32), u64>,
     /// The ends of hours by tenant.
     hours: BTreeMap<&'a [u8], BTreeSet<u32>>,
 }
 
 impl<'a> SeriesIndex<'a> {
-    pub fn new(limits: &'a SeriesLimits<'a>) -> Self {
-        Self { limits, series: Vec::new(), refused_points: BTreeMap::new(), hours: BTreeMap::new() }
-    }
-
-    /// Returns the accepted points of metrics with the same tenant, name and kind, in the order of their table.
+    /// Returns the points of metrics with the same tenant, name and kind, in the order of their table.
     pub fn read_points<V: Values<'a>>(&mut self, metrics: &[&'a Metric<'a>]) -> Result<Vec<Row<'a, V>>> {
         let mut rows = Vec::with_capacity(metrics.iter().map(|metric| metric.points.len()).sum());
         let (first_series, mut places) = (self.series.len(), HashMap::default());
@@ -60,18 +50,13 @@ impl<'a> SeriesIndex<'a> {
         rows: &mut Vec<Row<'a, V>>,
         places: &mut HashMap<u64, usize>,
     ) -> Result<()> {
-        let allowed_series = self.limits.allowed_series(metric.tenant(), metric.name, metric.resource);
         let hours = self.hours.entry(metric.tenant()).or_default();
-        let (first_series, mut earliest, mut refused_points) = (self.series.len(), u64::MAX, 0);
+        let (first_series, mut earliest) = (self.series.len(), u64::MAX);
         for message in &metric.points {
             let row = Row::<V>::read(metric, message)?;
             earliest = earliest.min(row.point.time);
             if is_plausible(row.point.time, metric.received_at()) {
                 hours.insert(end_of_hour(row.point.time));
-            }
-            if allowed_series.is_some_and(|allowed_series| !allowed_series.contains(&row.series)) {
-                refused_points += 1;
-                continue;
             }
             let place = *places.entry(row.series).or_insert(self.series.len());
             if place == self.series.len() {
@@ -84,18 +69,10 @@ impl<'a> SeriesIndex<'a> {
         for series in &mut self.series[first_series..] {
             series.first_seen = first_seen(earliest, metric.received_at());
         }
-        if refused_points > 0 {
-            let hour = (metric.received_at() / HOUR * (HOUR / SECOND)) as u32;
-            *self.refused_points.entry((metric.tenant(), metric.name, hour)).or_default() += refused_points;
-        }
         Ok(())
     }
 
-    pub fn series_block(&self, has_series: impl Fn(u64) -> bool) -> Result<Block> {
-        let sizes = self.series.iter().map(|series| repeated_bytes(series.metric));
-        if sizes.fold(0, usize::saturating_add) > MAX_REPEATED_BYTES {
-            return Err(Error::TooLarge);
-        }
+    pub fn series_block(&self, has_series: impl Fn(u64) -> bool) -> Block {
         let selected = Vec::from_iter(self.series.iter().filter(|series| has_series(series.id)));
         let rows = || selected.iter();
         let metrics = || rows().map(|series| series.metric);
@@ -122,17 +99,6 @@ impl<'a> SeriesIndex<'a> {
         block.column("first_seen", MILLISECONDS).fixed(rows().map(|series| series.first_seen));
         block.column("last_seen", MILLISECONDS).fixed(metrics().map(|metric| metric.received_at() / MILLISECOND));
         block.column("last_point", MILLISECONDS).fixed(rows().map(|series| to_milliseconds(series.last_point)));
-        Ok(block)
-    }
-
-    pub fn refused_block(&self) -> Block {
-        let keys = || self.refused_points.keys();
-        let mut block = Block::new("metric_refused", self.refused_points.len());
-        block.column("tenant", TEXT).dictionary(keys().map(|&(tenant, _, _)| tenant));
-        block.column("metric", TEXT).dictionary(keys().map(|&(_, metric, _)| metric));
-        block.column("hour", SECONDS).fixed(keys().map(|&(_, _, hour)| hour));
-        block.column("inserter", "String").strings(keys().map(|_| self.limits.inserter));
-        block.column("points", "UInt64").fixed(self.refused_points.values().copied());
         block
     }
 
@@ -155,12 +121,6 @@ fn read_attributes(point: &[u8], attributes_field: u32) -> Result<Attributes<'_>
             _ => {}
         }
     }
-    for attribute in &mut attributes.all {
-        match &mut attribute.value {
-            Value::Array(bytes) | Value::Map(bytes) if bytes.len() > MAX_NESTED_BYTES => *bytes = b"",
-            _ => {}
-        }
-    }
     Ok(attributes)
 }
 
@@ -179,9 +139,4 @@ fn first_seen(earliest: u64, received_at: i64) -> i64 {
 fn end_of_hour(time: u64) -> u32 {
     let hours = (time / MILLISECOND as u64).div_ceil((HOUR / MILLISECOND) as u64);
     (hours * (HOUR / SECOND) as u64) as u32
-}
-
-/// Returns the size of the strings that a request has once for a metric, but that are stored for each of its series.
-fn repeated_bytes(metric: &Metric) -> usize {
-    metric.unit.len() + metric.description.len() + metric.resource.service.len() + metric.scope_name.len()
 }

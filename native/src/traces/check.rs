@@ -3,7 +3,10 @@
 use std::ops::Range;
 
 use super::span::{counted_time, parse_ids};
+use crate::attributes::MAX_ITEMS;
 use crate::error::Result;
+use crate::resources::read_request;
+use crate::scopes::{read_scopes, repeated_bytes};
 use crate::validation::{Validator, validate_text};
 use crate::wire::Wire;
 
@@ -24,6 +27,7 @@ pub fn check(validator: &mut Validator, body: &[u8], too_old: Range<u64>) -> Res
     let mut counts = SpanCounts { earliest: u64::MAX, ..SpanCounts::default() };
     validator.request(body, |validator, span| {
         let (mut trace_id, mut span_id, mut start, mut end) = (&[][..], &[][..], 0, 0);
+        let (mut events, mut links) = (0, 0);
         validator.message(span, |validator, field| {
             match field {
                 (9, Wire::Bytes(attribute)) => validator.attribute(attribute)?,
@@ -32,13 +36,20 @@ pub fn check(validator: &mut Validator, body: &[u8], too_old: Range<u64>) -> Res
                 (3 | 5, Wire::Bytes(text)) => validate_text(text)?,
                 (7, Wire::Fixed64(time)) => start = time,
                 (8, Wire::Fixed64(time)) => end = time,
-                (11, Wire::Bytes(event)) => check_part(validator, event, 2, Some(3))?,
-                (13, Wire::Bytes(link)) => check_part(validator, link, 3, Some(4))?,
+                (11, Wire::Bytes(event)) => {
+                    events += 1;
+                    check_part(validator, event, 2, Some(3))?
+                }
+                (13, Wire::Bytes(link)) => {
+                    links += 1;
+                    check_part(validator, link, 3, Some(4))?
+                }
                 (15, Wire::Bytes(status)) => check_part(validator, status, 2, None)?,
                 _ => {}
             }
             Ok(())
         })?;
+        validator.shortened += usize::from(events > MAX_ITEMS) + usize::from(links > MAX_ITEMS);
         counts.spans += 1;
         counts.earliest = counts.earliest.min(start).min(end);
         if !counts.trace_ids.ends_with(trace_id) {
@@ -52,6 +63,7 @@ pub fn check(validator: &mut Validator, body: &[u8], too_old: Range<u64>) -> Res
         }
         Ok(())
     })?;
+    validator.repeated_bytes = repeated_bytes(&read_scopes(&read_request(body)?)?);
     Ok(counts)
 }
 

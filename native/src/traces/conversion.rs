@@ -4,7 +4,7 @@
 //! them to all tables while they are in the processor's cache.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::hint::black_box;
 
 use super::arrivals::Arrivals;
@@ -24,8 +24,9 @@ use crate::block::Block;
 use crate::error::Result;
 use crate::frames::{Frame, SECOND, read_frames};
 use crate::hash::shard_of;
+use crate::repetition::require_few_repetitions;
 use crate::resources::{Resource, read_resources, resources_block};
-use crate::scopes::read_scopes;
+use crate::scopes::{read_scopes, repeated_bytes};
 
 /// The interval in the sorting key of `spans_v2`.
 const SORTING_INTERVAL: i64 = 10 * SECOND;
@@ -54,6 +55,7 @@ pub fn with_spans<T>(segment: &[u8], overrides: &Overrides, visit: impl FnOnce(&
     let frames = read_frames(segment)?;
     let resources = read_resources(&frames)?;
     let scopes = read_scopes(&resources)?;
+    require_few_repetitions(repeated_bytes(&scopes), &frames)?;
     let (mut headers, rejected) = read_headers(&scopes, overrides)?;
     remove_copies(&mut headers);
     sort(&mut headers, &frames);
@@ -81,7 +83,7 @@ fn create_blocks<'a>(
     rejected: &[RejectedSpan],
     budgets: &mut Budgets,
 ) -> Result<Vec<Block>> {
-    let mut block = Block::new("spans_v2", 0);
+    let (mut block, mut archive) = (Block::new("spans_v2", 0), Block::new("important_spans", 0));
     let (mut index, mut red, mut keys, mut arrivals): (TraceIndex, Red, AttributeKeys, Arrivals) = Default::default();
     let mut long_spans = LongSpans::default();
     let mut spans = Vec::<Span>::with_capacity(SPANS_AT_A_TIME);
@@ -92,6 +94,10 @@ fn create_blocks<'a>(
         for &header in headers {
             let span = segment.describe(header, unused_lists.pop().unwrap_or_default())?;
             index.add(&span);
+            if header.is_archived {
+                add_spans(&mut archive, &[span], segment.arrived);
+                continue;
+            }
             red.add(&span, budgets);
             add_keys(&mut keys, &span);
             long_spans.add(&span);
@@ -102,14 +108,28 @@ fn create_blocks<'a>(
     }
     Ok(vec![
         block,
+        archive,
         index.into_block(),
         red.into_block(),
         keys.into_block(),
         long_spans.into_block(),
         rejects_block(rejected),
         arrivals.into_block(segment.arrived),
-        resources_block("resources", segment.resources),
+        senders_block(segment),
     ])
+}
+
+/// Returns the block of `resources`. The version of one that has only archived spans is no release.
+fn senders_block<'a>(segment: &Spans<'a>) -> Block {
+    let mut block = resources_block("resources", segment.resources);
+    if segment.headers.iter().any(|header| header.is_archived) {
+        let key = |resource: &Resource<'a>| (resource.frame.tenant, resource.id);
+        let mut lacks_spans = BTreeMap::from_iter(segment.resources.iter().map(|resource| (key(resource), true)));
+        let counted_spans = segment.headers.iter().filter(|header| !header.is_archived);
+        lacks_spans.extend(counted_spans.map(|header| (key(header.scope.resource), false)));
+        block.column("only_metrics", "UInt8").fixed(lacks_spans.into_values());
+    }
+    block
 }
 
 /// Adds all keys of events, links and scopes, and the keys of the span that have nested values.

@@ -6,9 +6,12 @@ use super::span::{Content, Event, Header, Kind, Link, NO_PARENT, RejectedSpan, S
 use super::topics::find_topics;
 use crate::attributes::Attributes;
 use crate::error::Result;
-use crate::frames::is_plausible;
+use crate::frames::{DAY, SECOND, is_plausible};
 use crate::scopes::Scope;
 use crate::wire::{Reader, Wire};
+
+/// Younger spans count in the rollups at their time, even if they are beyond their retention.
+const MIN_ARCHIVE_AGE: i64 = 30 * DAY;
 
 /// Returns the headers of the valid spans in all scopes, and the rejected spans.
 pub fn read_headers<'a>(
@@ -16,6 +19,7 @@ pub fn read_headers<'a>(
     overrides: &Overrides,
 ) -> Result<(Vec<Header<'a>>, Vec<RejectedSpan<'a>>)> {
     let (mut headers, mut rejected_spans) = (Vec::new(), Vec::new());
+    let archive_age = MIN_ARCHIVE_AGE.max(i64::from(overrides.retention) * SECOND);
     for (scope, message) in scopes.iter().flat_map(|scope| scope.items.iter().map(move |&span| (scope, span))) {
         let (mut trace_id, mut span_id, mut parent_id, mut name) = (&[][..], &[][..], NO_PARENT, &[][..]);
         let (mut kind, mut start, mut end, mut flags, mut topics) = (0, 0, 0, 0, 0);
@@ -37,7 +41,9 @@ pub fn read_headers<'a>(
         let resource = scope.resource;
         let received_at = resource.frame.received_at;
         let time = counted_time(start, end, received_at);
-        let ts = if is_plausible(time, received_at) { time as i64 } else { received_at };
+        let is_plausible = is_plausible(time, received_at);
+        let is_archived = is_plausible && (time as i64) < received_at.saturating_sub(archive_age);
+        let ts = if is_plausible && !is_archived { time as i64 } else { received_at };
         match parse_ids(trace_id, span_id) {
             Ok((trace_id, span_id)) => {
                 let header = Header {
@@ -47,6 +53,7 @@ pub fn read_headers<'a>(
                     span_id,
                     parent_id,
                     ts,
+                    is_archived,
                     start,
                     end,
                     name,

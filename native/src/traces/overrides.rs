@@ -1,4 +1,5 @@
 //! What users declare about their spans: a role, by an attribute or a rule, and the attribute with a sampling weight.
+//! Also how long they stay.
 
 use memchr::memmem;
 
@@ -31,6 +32,8 @@ pub struct Overrides {
     /// Patterns for `service:name`, in which `*` matches any text. The first one that matches counts.
     pub roles: Vec<(String, Role)>,
     pub weight_key: Option<String>,
+    /// How long spans are stored, in seconds.
+    pub retention: u32,
 }
 
 impl Overrides {

@@ -19,6 +19,8 @@ pub fn used_columns(span: &Span) -> u16 {
         !content.trace_state.is_empty(),
         drop_counts != [0; 3],
         span.marks != 0 || span.clock_offset() != 0,
+        // No column, but another table.
+        span.header.is_archived,
     ];
     is_used.iter().enumerate().map(|(bit, &is_set)| u16::from(is_set) << bit).sum()
 }

@@ -11,7 +11,7 @@ use super::requests::Class;
 use super::sampling::adjusted_count;
 use super::streams::is_stream;
 use crate::attributes::{Attributes, MAX_ITEMS};
-use crate::frames::{DAY, SECOND, is_plausible};
+use crate::frames::{DAY, SECOND};
 use crate::resources::Resource;
 use crate::scopes::Scope;
 use crate::short_texts::is_equal;
@@ -31,6 +31,7 @@ pub const STATUS_TYPE: &str = "Enum8('unset' = 0, 'ok' = 1, 'error' = 2)";
 
 /// Bits of the column `marks`, which say how a stored span differs from the one that was sent, and how it counts.
 pub mod marks {
+    /// `ts` is the arrival, because the clock was wrong or the span is archived.
     pub const IMPLAUSIBLE_TIME: u8 = 1;
     pub const END_BEFORE_START: u8 = 2;
     pub const INVALID_PARENT: u8 = 4;
@@ -87,8 +88,10 @@ pub struct Header<'a> {
     pub trace_id: TraceId,
     pub span_id: SpanId,
     pub parent_id: SpanId,
-    /// The time at which the span counts in unix nanoseconds, or the arrival if that time is implausible.
+    /// The time at which the span counts in unix nanoseconds, or its arrival if it is archived or has a wrong clock.
     pub ts: i64,
+    /// Whether the span is too old for `spans_v2`. It is stored among the kept traces, and counts nowhere (ADR 6).
+    pub is_archived: bool,
     pub start: u64,
     pub end: u64,
     pub name: &'a [u8],
@@ -208,7 +211,7 @@ impl<'a> Span<'a> {
         let arrival = header.scope.resource.frame.received_at;
         let outcome = content.outcome(header.kind);
         let marks = [
-            (marks::IMPLAUSIBLE_TIME, !is_plausible(counted_time(header.start, header.end, arrival), arrival)),
+            (marks::IMPLAUSIBLE_TIME, header.ts as u64 != counted_time(header.start, header.end, arrival)),
             (marks::END_BEFORE_START, header.end < header.start),
             (marks::INVALID_PARENT, !matches!(content.parent_id.len(), 0 | 8)),
             (marks::TRUNCATED, content.is_truncated()),

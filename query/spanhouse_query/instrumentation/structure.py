@@ -12,7 +12,8 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator
 from itertools import pairwise
 
-from spanhouse_runtime.units import DAY_NS, HOUR_NS, MILLISECOND_NS, SECOND_NS, humanize_duration
+from spanhouse_runtime.units import HOUR_NS, MILLISECOND_NS, SECOND_NS, humanize_duration
+from spanhouse_storage.semantics.span_columns import EARLIEST_TIME
 
 from spanhouse_query.instrumentation.findings import Occurrence
 from spanhouse_query.instrumentation.sample import Sample, Trace
@@ -23,8 +24,6 @@ from spanhouse_query.traces.analysis.tree import Span
 _MIN_BROKEN_TRACES = 3
 _SHORT_SPAN = 10 * SECOND_NS
 _MIN_SKEW = 50 * MILLISECOND_NS
-# Spans from before 2000 cannot be from an imported file.
-_EARLIEST_TIME = 30 * 365 * DAY_NS
 
 
 def find_missing_parents(sample: Sample) -> Iterator[Occurrence]:
@@ -147,8 +146,8 @@ def _find_impossible_times(sample: Sample, ignored_services: set[str]) -> Iterat
         sent_start = span.start + span.clock_offset
         if span.clock_offset > HOUR_NS:
             text = "Spans start more than an hour after they arrive."
-        elif sent_start < _EARLIEST_TIME:
-            text = "Spans start before the year 2000."
+        elif sent_start < EARLIEST_TIME:
+            text = "Spans start before the year 2010."
         else:
             continue
         yield Occurrence("wrong_clock", span.service, trace.id, span.id, text)

@@ -24,7 +24,7 @@ RecordLimit = Annotated[int, Field(ge=1, le=5000, description="Maximum number of
 type Severity = Literal["unspecified", "trace", "debug", "info", "warn", "error", "fatal"]
 
 _TRUNCATED = 8
-# A result is in memory several times on its way to the client, and a record can have many texts of 64 KiB.
+# A result is in memory several times on its way to the client, and a record can have many texts of 2 MiB.
 _RESULT_COPIES = 8
 _MAX_EXACT_INTEGER = 1 << 53
 
@@ -95,7 +95,7 @@ class LogRecord(Answer):
     scope: str = Field(description="Name of the instrumentation scope, which is usually that of the logger.")
     attributes: dict[str, Any] = Field(description="Bytes are in base64. Numbers that a double cannot hold are text.")
     resource: dict[str, Any] = Field(description="Attributes of the sender.")
-    truncated: bool = Field(description="Whether a text was cut at 64 KiB, or attributes after the first 1,024.")
+    truncated: bool = Field(description="Whether a value had more than 2 MiB, or the record over 1,024 attributes.")
 
 
 def severity_name(number: int) -> Severity:

@@ -17,11 +17,11 @@ MAX_SPANS = 100_000
 """Limit for one analysis, which ignores later spans."""
 
 CORRECTED_SPANS = (
-    "Spans with corrected times. A span that ended more than 30 days before its arrival, or started an hour after it, "
-    "starts at its arrival. A negative duration becomes 0."
+    "Spans with corrected times. A span with a wrong clock, and an imported one that is older than 30 days and its "
+    "retention, starts at its arrival. A negative duration becomes 0."
 )
 TRUNCATED_SPANS = (
-    "Spans of which a part was dropped: the end of texts longer than 64 KiB, lists and maps larger than that, and "
+    "Spans of which a part was dropped: the middle of values larger than 2 MiB, and "
     "attributes, events and links after the first 1,024. The OTLP fields for dropped items include them."
 )
 
@@ -49,6 +49,7 @@ GROUP BY trace_id
 """
 ALL_COLUMNS = 0xFFFF
 """Value of `trace_index.uses` for spans about which nothing is known."""
+_HAS_ARCHIVED_SPANS = 1 << 8  # in `trace_index.uses`; these are only among the copies
 _ID_DIGITS = 32
 _MAX_CANDIDATES = 10
 ID_PREFIX_SQL = """
@@ -143,7 +144,7 @@ async def _read_index(reader: Reader, trace_ids: Sequence[str]) -> tuple[dict[st
         extents[trace_id] = extents[trace_id] + part if trace_id in extents else part
         if not lacks_root and is_unexpired(first, reader.spans_start):
             unexpired.add(trace_id)
-    return extents, unexpired
+    return extents, {trace_id for trace_id in unexpired if not extents[trace_id].uses & _HAS_ARCHIVED_SPANS}
 
 
 async def _locate_copies(

@@ -75,7 +75,7 @@ def test_context_has_only_the_same_source(service, tenant):
 
 
 def test_replaced_time_is_reported(service, tenant):
-    times = [START, START - 40 * 86_400 * SECOND, 2**64 - 1]
+    times = [START, 40 * 86_400 * SECOND, 2**64 - 1]
     store_logs(service.store, logs_request({"web": [record(at=at) for at in times]}), tenant=tenant, received_at=START)
 
     logs = search(service, tenant)

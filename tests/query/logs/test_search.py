@@ -13,6 +13,7 @@ from spanhouse_storage import QueryTimeout
 from tests.query.service import fresh_tenant
 from tests.support.clock import NOW
 from tests.support.logs import DEBUG, ERROR, FATAL, INFO, WARN, logs_request, record, store_logs
+from tests.support.shortening import LIMIT, shortened
 from tests.support.spans import SECOND, request, span
 
 MINUTE = 60 * SECOND
@@ -36,7 +37,7 @@ RECORDS = {
         "error": record("Größe: table 7 is missing", severity=ERROR, attributes={"log.file.path": "/var/log/a"}),
         "escaped": record(r"got \u003cuser\u003e back", severity=FATAL, event_name="mail.bounced"),
         "hostile": record(HOSTILE, attributes={"level": "custom", "big": 2**60, "ratio": float("inf")}),
-        "large": record("huge " + "x" * 2**20, severity=ERROR),
+        "large": record("huge " + "x" * LIMIT, severity=ERROR),
     },
 }
 ALL = [name for records in RECORDS.values() for name in records]
@@ -159,7 +160,7 @@ def test_record_has_its_fields_with_their_types(service, shop):
     assert (logs["hostile"]["body"], logs["hostile"]["trace_id"]) == (HOSTILE, None)
     assert logs["hostile"]["attributes"] == {"level": "custom", "big": str(2**60), "ratio": "inf"}
     assert logs["hex"]["attributes"] == {"tags": ["red", "blue"]}
-    assert (len(logs["large"]["body"]), logs["large"]["truncated"]) == (65_536, True)
+    assert (logs["large"]["body"], logs["large"]["truncated"]) == (shortened("huge " + "x" * LIMIT), True)
 
 
 @pytest.mark.parametrize(

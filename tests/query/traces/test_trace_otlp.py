@@ -269,7 +269,7 @@ def test_header_has_number_of_corrected_spans(service, tenant):
 
 
 def test_header_has_number_of_truncated_spans(service, tenant):
-    spans = [span(trace_id=TRACE, attributes={"text": "x" * length}) for length in (1 << 16, (1 << 16) + 1, 1 << 18)]
+    spans = [span(trace_id=TRACE, attributes={"text": "x" * length}) for length in (2 << 20, (2 << 20) + 1, 3 << 20)]
     service.feed([request({"web": spans})], tenant=tenant)
 
     response = service.response(f"/api/v1/traces/{TRACE.hex()}", tenant=tenant)

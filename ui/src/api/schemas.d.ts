@@ -1715,6 +1715,11 @@ export type FileTraceSummary = {
     errors: number;
 };
 
+export type FilterCapabilities = {
+    levels: string[];
+    operators: string[];
+};
+
 export type FilterHint = {
     /** reading: which of two meanings a part has. unknown_attribute: why the result is empty. */
     type: "reading" | "unknown_attribute";
@@ -2579,7 +2584,7 @@ export type LogRecord = {
     resource: {
         [key: string]: unknown;
     };
-    /** Whether a text was cut at 64 KiB, or attributes after the first 1,024. */
+    /** Whether a value had more than 2 MiB, or the record over 1,024 attributes. */
     truncated: boolean;
 };
 
@@ -2705,9 +2710,9 @@ export type MatchingTrace = {
     errors: number;
     /** Sorted by name. */
     services: string[];
-    /** Spans with corrected times. A span that ended more than 30 days before its arrival, or started an hour after it, starts at its arrival. A negative duration becomes 0. */
+    /** Spans with corrected times. A span with a wrong clock, and an imported one that is older than 30 days and its retention, starts at its arrival. A negative duration becomes 0. */
     corrected_spans: number;
-    /** Spans of which a part was dropped: the end of texts longer than 64 KiB, lists and maps larger than that, and attributes, events and links after the first 1,024. The OTLP fields for dropped items include them. */
+    /** Spans of which a part was dropped: the middle of values larger than 2 MiB, and attributes, events and links after the first 1,024. The OTLP fields for dropped items include them. */
     truncated_spans: number;
     /** Id of the first span that matches; null without the parameters matching_span and columns. */
     matching_span: string | null;
@@ -4042,6 +4047,8 @@ export type SavedViews = {
 export type SearchCapabilities = {
     withoutServiceName: true;
     sameSpanConjunction: true;
+    spanSearch: true;
+    filter: FilterCapabilities;
 };
 
 export type Season = {
@@ -4680,7 +4687,7 @@ export type StoreStatus = {
     problem: string | null;
     /** Null without any, and for clients that get no totals. */
     damaged_parts: DamagedPart[] | null;
-    /** Sentences about the version of ClickHouse, each with its remedy. Null without any, and for clients that get no totals. */
+    /** Sentences about the version of ClickHouse and about restored data, each with its remedy. Null without any, and for clients that get no totals. */
     warnings: string[] | null;
     /** While `spanhouse promote` copies the history: the time from which it is complete, nanoseconds since 1970. Otherwise null. */
     history_since: string | null;
@@ -5140,7 +5147,7 @@ export type TraceLogRecord = {
     resource: {
         [key: string]: unknown;
     };
-    /** Whether a text was cut at 64 KiB, or attributes after the first 1,024. */
+    /** Whether a value had more than 2 MiB, or the record over 1,024 attributes. */
     truncated: boolean;
     /** With clocks=corrected: add this to `time`, as the analysis corrects its span or service. */
     clock_correction_ns: number;

@@ -18,7 +18,6 @@ from spanhouse_collector.transports.json_parser import parse_documents
 from spanhouse_collector.transports.log_shippers.batch import SERVICE_NAME, LogBatch, Stream, encode_text
 from spanhouse_collector.transports.log_shippers.times import has_time_of_day, parse_time, time_of_members, time_of_text
 
-_MAX_JSON_BYTES = 1 << 20  # of a line whose members are read
 _MAX_NAME_LENGTH = 255
 _SERVICE_MEMBERS = (SERVICE_NAME, "service_name", "service", "app")
 _JOURNAL_CURSOR = "__CURSOR"
@@ -106,7 +105,7 @@ def add_lines(batch: LogBatch, lines: list[bytes], query: str) -> None:
 
 
 def _remove_wrapper(raw_line: bytes, batch: LogBatch) -> tuple[bytes, bytes]:
-    """Return a line, and its wrapper as attributes. The store would cut off wrapped JSON before it reads the level."""
+    """Return a line, and its wrapper as attributes. The store would shorten wrapped JSON before it reads the level."""
     line = unwrap(raw_line)
     attributes = [batch.encode_attribute(key.encode(), format_value(value)) for key, value in line.wrapper.items()]
     return line.text, b"".join(attributes)
@@ -125,7 +124,7 @@ def _parse_observed_time(text: str) -> int:
 
 
 def _parse_members(line: bytes) -> dict[str, Any]:
-    if len(line) > _MAX_JSON_BYTES or not line.lstrip().startswith(b"{"):
+    if len(line) > MAX_BODY_BYTES or not line.lstrip().startswith(b"{"):
         return {}
     try:
         members: dict[str, Any] = orjson.loads(line if line.isascii() else line.decode(errors="replace"))

@@ -24,7 +24,7 @@ from spanhouse_collector.validation.splitting import read_field
 _NAME = "__name__"
 _STALE_MARKER = 0x7FF0000000000002
 _MAX_SERIES_BYTES = 4 << 20  # a parsed series can take twenty times its size
-_MAX_LABELS, _MAX_VALUE_BYTES = 1024, 65_536  # the store would cut off the rest
+_MAX_LABELS, _MAX_VALUE_BYTES = 1024, 2 << 20  # the store would leave out the rest
 _CACHED_LABELS = 10_000
 
 # A job is no service. Series of an empty resource would not be cached, and any value would become a label.

@@ -100,6 +100,11 @@ def list_attributes(service, tenant, /, **parameters):
     return service.get("/api/v1/metrics/attributes", parameters, tenant=tenant)
 
 
+def record_refusals(service, tenant, points):
+    sql = "INSERT INTO metric_refused SELECT {tenant:String}, 'full', {hour:UInt32}, '', {points:UInt32}"
+    service.store.command(sql, {"tenant": tenant, "hour": current_time() // SECOND // 3600 * 3600, "points": points})
+
+
 def feed_series(service, tenant):
     points = [number(1.0, {"path": f"/{index % 12}", "n": index}) for index in range(24)]
     feed(service, tenant, {"web": [gauge("m", *points)]}, resource={"host.name": "h"})
@@ -170,8 +175,8 @@ def test_full_metric_has_count_of_refused_points(service, tenant):
     feed(service, tenant, {"web": [gauge("full", number(1, {"i": 1})), gauge("free", number(1, {"i": 1}))]})
     mark = "INSERT INTO metric_limits (tenant, metric, is_full) VALUES ({tenant:String}, 'full', true)"
     service.store.command(mark, {"tenant": tenant})
-    more = [number(1, {"i": index}) for index in range(4)]
-    feed(service, tenant, {"web": [gauge("full", *more), gauge("free", *more)]})
+    feed(service, tenant, {"web": [gauge("free", *(number(1, {"i": index}) for index in range(4)))]})
+    record_refusals(service, tenant, 3)
 
     metrics = list_metrics(service, tenant)["metrics"]
 
@@ -196,7 +201,7 @@ def test_answers_about_a_metric_report_its_refused_points(service, tenant):
 
     if service.store.is_embedded:  # a server is asked again only after some seconds
         assert reports("full") == (None, None)
-    feed(service, tenant, {"pay": [gauge("full", number(1, {"i": 1}), number(1, {"i": 2}), unit="")]})
+    record_refusals(service, tenant, 2)
 
     refused, warnings = reports("full")
     assert refused.startswith("full has reached the limit max_series, so points of new series were dropped: 2 in")

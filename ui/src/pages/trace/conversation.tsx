@@ -26,7 +26,7 @@ export function Conversation({ span, records }: { span: OtlpSpan; records: reado
       </dl>
       {isIncomplete && (
         <p class="notice caution">
-          Messages are incomplete or invalid. Spanhouse stores 64 KiB of each attribute, and the sender can limit their length and number.
+          Messages are incomplete or invalid. Spanhouse stores 2 MiB of each attribute, and the sender can limit their length and number.
         </p>
       )}
       <Messages title="Input" messages={input} />

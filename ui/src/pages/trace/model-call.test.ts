@@ -43,7 +43,7 @@ test("JSON that is cut anywhere keeps its text and is marked", () => {
 test("numbered messages are marked if they were cut or dropped", () => {
   const isIncomplete = (text: string, droppedAttributesCount = 0) =>
     read({ attributes: attributes({ "prompt.0.content": text }), droppedAttributesCount })!.isIncomplete;
-  expect([isIncomplete("Hi"), isIncomplete("Hi", 2), isIncomplete("東".repeat(21_845))]).toEqual([false, true, true]);
+  expect([isIncomplete("Hi"), isIncomplete("Hi", 2), isIncomplete("Hi[… 9 bytes left out …]!")]).toEqual([false, true, true]);
 });
 
 test("span events and structured values contain messages", () => {

@@ -27,9 +27,8 @@ const FACTS = {
   "Reasoning tokens": ["gen_ai.usage.reasoning.output_tokens", "llm.token_count.completion_details.reasoning"],
   "Finish reason": ["gen_ai.response.finish_reasons", "llm.finish_reason"],
 };
-/** The store cuts strings at 64 KiB, before a character of up to four bytes. */
-const MIN_CUT_BYTES = 65_533;
-const MAX_BYTES = 65_536;
+/** What the store puts in the place of the middle of a value that is too large. */
+const OMISSION = /\[… \d+ bytes left out …\]/;
 const CONTENT_KEY = /^gen_ai\.((in|out)put\.messages|system_instructions|(prompt|completion)(\.\d+\..*)?|tool\.call\.(arguments|result))$/;
 const OPEN_INFERENCE_KEY = /^llm\.(in|out)put_messages\.\d+\.message\./;
 const INPUT_EVENT = /^gen_ai\.(system|user|assistant|tool)\.message$/;
@@ -73,24 +72,17 @@ export function readModelCall(span: OtlpSpan, records: readonly ModelEvent[]): M
     return text ? [[name, text]] : [];
   });
   if (facts.length + input.length + output.length === 0) return undefined;
-  // The store replaces a list that is too large with an empty one.
-  const isEmptied = Array.isArray(get("input.messages")) && toList(get("input.messages")).length === 0;
-  const hasCutText = Object.entries(fields).some(([key, value]) => isContent(key) && isAtLimit(value));
+  const hasCutText = Object.entries(fields).some(([key, value]) => isContent(key) && OMISSION.test(toText(value)));
   // Numbered messages can exceed the sender's limit on the number of attributes.
   const hasLostMessages = !!span.droppedAttributesCount && Object.keys(fields).some((key) => /^(gen_ai\.prompt|llm\.input_messages)\.\d/.test(key));
   const isMarked = events.some(({ truncated }) => truncated) || [...input, ...output].some(({ isCut }) => isCut);
-  return { facts, input, output, isIncomplete: isEmptied || hasCutText || hasLostMessages || isMarked };
+  return { facts, input, output, isIncomplete: hasCutText || hasLostMessages || isMarked };
 }
 
 /** OpenInference flattens messages like earlier conventions, but names each item of a list: `tool_calls.0.tool_call.id`. */
 function openInferenceMessages(content: Fields, name: string): unknown {
   const plainKey = (key: string) => key.replace(/(\.\d+)\.(message|message_content|tool_call)(?=\.)/g, "$1").replace(".contents.", ".parts.");
   return field(Object.fromEntries(Object.entries(content).map(([key, value]) => [plainKey(key), value])), name);
-}
-
-function isAtLimit(value: unknown): boolean {
-  const bytes = typeof value === "string" ? new TextEncoder().encode(value).length : 0;
-  return bytes >= MIN_CUT_BYTES && bytes <= MAX_BYTES;
 }
 
 const eventName = ({ event, attributes }: ModelEvent) => event || toText(attributes["event.name"]);

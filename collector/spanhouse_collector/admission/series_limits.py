@@ -1,17 +1,20 @@
-"""Limits on the number of series that a metric may have.
-
-spanhouse-native drops points of new series beyond the limit.
-"""
+"""Limits on the number of series that a metric may have, which the receiver applies before it responds."""
 
 import math
+import threading
 import time
-from contextlib import suppress
+import uuid
+from collections import Counter, defaultdict
+from dataclasses import replace
 
-from spanhouse_storage import QueryLimits, Store, StoreError
+from spanhouse_storage import QueryLimits, Store
+from spanhouse_storage.ingest.series_limits import FULL_METRICS, KNOWN_SERIES, RECORD_REFUSALS, bind_refusals
 from spanhouse_storage.table_watch import TableWatch
+lazy import spanhouse_native
 
 from spanhouse_collector.background_job import BackgroundJob
-from spanhouse_collector.signals import OtlpSignal
+from spanhouse_collector.signals import ValidationResult
+from spanhouse_collector.validation.request import ValidRequest
 
 _INTERVAL = 15.0
 _EXPIRY_INTERVAL = 60.0  # while a metric may be full, because its series also expire without new points
@@ -64,14 +67,12 @@ GROUP BY tenant, metric
 HAVING count() = 1 OR uniqExact(names) = 2
 """  # noqa: S608
 
-_REFUSED_POINTS = "SELECT sum(r.points) AS points FROM metric_refused AS r WHERE inserter = {inserter:String}"
-
 
 class SeriesLimits(BackgroundJob):
     """Checks every 15 seconds which metrics have reached the maximum number of series, and marks them.
 
-    Inserts then drop points of new series from the services with the most series. Existing series continue, and other
-    services can grow. So a metric may get more series than `max_series`.
+    `apply` then refuses points of new series from the services with the most series. Existing series continue, and
+    other services can grow. So a metric may get more series than `max_series`.
     """
 
     def __init__(self, store: Store, max_series: int) -> None:
@@ -79,9 +80,12 @@ class SeriesLimits(BackgroundJob):
         self._max_series = max_series
         self._watch = TableWatch(store, "metric_series")
         self._due_at = 0.0
+        self._series_limits: spanhouse_native.SeriesLimits | None = None
+        self._refused_points: defaultdict[str, Counter[str]] = defaultdict(Counter)  # by tenant and metric
+        self._refused_points_lock = threading.Lock()
 
     def is_due(self) -> bool:
-        return self._watch.has_changed() or time.monotonic() >= self._due_at
+        return self._watch.has_changed() or bool(self._refused_points) or time.monotonic() >= self._due_at
 
     async def step(self) -> None:
         self._watch.begin()
@@ -90,25 +94,47 @@ class SeriesLimits(BackgroundJob):
             if await self._rows(_IS_LIMITED, max_series=self._max_series):
                 await self._execute(_UPDATE_LIMITS, max_series=self._max_series)
             self._due_at = time.monotonic() + _EXPIRY_INTERVAL
+            await self._read_limits()
+        else:
+            self._series_limits = None
+        await self._record_refusals()
         self._watch.confirm()
 
+    def apply(self, tenant: str, request: ValidRequest) -> ValidRequest:
+        """Remove the points of new series from a request, and count them as rejected. Any thread may call this."""
+        if (limits := self._series_limits) is None:
+            return request
+        parts = []
+        refused_points: Counter[str] = Counter()
+        for body, result in request.parts:
+            if refusal := limits.apply(tenant, body):
+                body, points = refusal
+                refused_points.update(points)
+                result = replace(result, rejected=result.rejected + sum(points.values()), body=body)
+            parts.append((body, result))
+        if not refused_points:
+            return request
+        with self._refused_points_lock:
+            self._refused_points[tenant].update(refused_points)
+        count, example = refused_points.total(), min(refused_points)
+        message = f"points rejected: {count} of new series beyond max_series (metric {example!r:.100})"
+        return ValidRequest(parts, ValidationResult.total([request.total, ValidationResult(0, count, message)]))
 
-class RefusedPoints:
-    """Counts points of this process that inserts dropped because their metric had too many series."""
+    async def _read_limits(self) -> None:
+        full_metrics = [(row["tenant"], row["metric"], row["services"]) for row in await self._rows(FULL_METRICS)]
+        known_series = await self._raw(KNOWN_SERIES, "RowBinary") if full_metrics else b""
+        self._series_limits = spanhouse_native.SeriesLimits(full_metrics, known_series)
 
-    def __init__(self, signal: OtlpSignal, store: Store) -> None:
-        self._is_limited = signal.storage_signal.has_series_limits
-        self._store = store
-        self._total_refused = 0
-
-    def subtract_from(self, items: int) -> int:
-        """Return how many of the latest `items` points are stored, all of them if ClickHouse does not respond."""
-        if not self._is_limited:
-            return items
-        with suppress(StoreError):
-            (row,) = self._store.rows(_REFUSED_POINTS, {"inserter": self._store.inserter})
-            self._total_refused = min(self._total_refused, row["points"])  # the sum decreases when old rows expire
-            new_refused: int = min(items, row["points"] - self._total_refused)
-            self._total_refused += new_refused
-            return items - new_refused
-        return items
+    async def _record_refusals(self) -> None:
+        """Store the numbers of refused points, which queries and alerts report."""
+        with self._refused_points_lock:
+            refusals = {tenant: points.copy() for tenant, points in self._refused_points.items()}
+        for tenant, points in refusals.items():
+            # Without a token, ClickHouse would ignore the same numbers as in the last step.
+            settings = {"insert_deduplication_token": uuid.uuid4().hex}
+            parameters = bind_refusals(tenant, points)
+            await self._store.queries.execute(RECORD_REFUSALS, parameters, settings=settings, limits=self._limits)
+            with self._refused_points_lock:
+                self._refused_points[tenant] -= points
+                if not self._refused_points[tenant]:
+                    del self._refused_points[tenant]
