@@ -116,9 +116,12 @@ class Settings:
     )
     privacy_rules: str = _option("", TEXT, "YAML file with rules for attributes, or the rules themselves.")
     privacy_defaults: bool = _option(
-        "true", BOOLEAN, "Never collect user ids, client addresses and secrets in URLs, and scrub log messages."
+        "true", BOOLEAN, "Never send user ids, client addresses, credentials and SQL literals, and scrub log messages."
     )
     privacy_key: str = _option("", TEXT, "File with the key for hashes; created for this user if not set.")
+    private_hosts: tuple[str, ...] = _option(
+        "", LIST, "Domains and networks that count as private, and so get the baggage that privacy rules remove."
+    )
     noise: str = _option("", TEXT, "YAML file with the counters that get noise, or these rules themselves.")
     sampling_target: float = _option("10", POSITIVE, "Traces per second and route that the adaptive sampler keeps.")
     sampling_outcomes: bool = _option(

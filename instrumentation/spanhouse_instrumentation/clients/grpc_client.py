@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import weakref
 from collections.abc import Callable
 from functools import partial
 from types import ModuleType
@@ -12,11 +13,13 @@ from opentelemetry.trace import Span, SpanKind, StatusCode, get_current_span
 from wrapt import wrap_function_wrapper
 
 from spanhouse_instrumentation.clients.grpc_span import STATUS_CODE, start_span
-from spanhouse_instrumentation.clients.headers import context_headers
+from spanhouse_instrumentation.clients.headers import context_headers, to_text
 from spanhouse_instrumentation.errors import describe_error, suppress_errors
 from spanhouse_instrumentation.lifecycle.open_spans import forget
 
 _CODE_NAMES = {code.value[0]: code.name for code in grpc.StatusCode}
+# By the id of the channel in C, which is all that a call knows.
+_aio_targets: dict[int, str] = {}
 
 
 def trace_calls(channel: ModuleType) -> None:
@@ -28,6 +31,7 @@ def trace_calls(channel: ModuleType) -> None:
 
 
 def trace_aio_calls(library: ModuleType) -> None:
+    wrap_function_wrapper(library.aio._channel, "Channel.__init__", _create_aio_channel)
     for kind in ("UnaryUnary", "UnaryStream", "StreamUnary", "StreamStream"):
         wrap_function_wrapper(library.aio._call, f"{kind}Call.__init__", _create_aio_call)
 
@@ -36,9 +40,20 @@ def _call(invoke: Callable[..., Any], multi_callable: Any, args: Any, kwargs: An
     span = _start(multi_callable._method)
     if span is None:
         return invoke(*args, **kwargs)
-    result = _invoke(span, invoke, args, kwargs)
+    result = _invoke(span, to_text(getattr(multi_callable, "_target", "")), invoke, args, kwargs)
     _end_with_call(span, result, is_stream="StreamMultiCallable" in type(multi_callable).__name__)
     return result
+
+
+def _create_aio_channel(init: Callable[..., None], channel: Any, args: Any, kwargs: Any) -> None:
+    init(*args, **kwargs)
+    _note_target(channel, args)
+
+
+@suppress_errors(default=None)
+def _note_target(channel: Any, args: Any) -> None:
+    weakref.finalize(channel, _aio_targets.pop, id(channel._channel), None)
+    _aio_targets[id(channel._channel)] = to_text(args[0])
 
 
 def _create_aio_call(init: Callable[..., None], call: Any, args: Any, kwargs: Any) -> None:
@@ -47,7 +62,7 @@ def _create_aio_call(init: Callable[..., None], call: Any, args: Any, kwargs: An
     if span is None:
         init(*args, **kwargs)
         return
-    _invoke(span, init, args, kwargs)
+    _invoke(span, _aio_targets.get(id(args[5]), ""), init, args, kwargs)
     _end_with_aio_call(span, call)
 
 
@@ -61,12 +76,12 @@ def _start(path: bytes | str) -> Span | None:
     return start_span(path, SpanKind.CLIENT)
 
 
-def _invoke(span: Span, invoke: Callable[..., Any], args: Any, kwargs: Any) -> Any:
+def _invoke(span: Span, target: str, invoke: Callable[..., Any], args: Any, kwargs: Any) -> Any:
     # The metadata is the third parameter of each patched method.
     if len(args) > 2:
-        args = (*args[:2], _with_context(args[2], span), *args[3:])
+        args = (*args[:2], _with_context(args[2], span, target), *args[3:])
     else:
-        kwargs = {**kwargs, "metadata": _with_context(kwargs.get("metadata"), span)}
+        kwargs = {**kwargs, "metadata": _with_context(kwargs.get("metadata"), span, target)}
     try:
         return invoke(*args, **kwargs)
     except BaseException as error:
@@ -74,8 +89,9 @@ def _invoke(span: Span, invoke: Callable[..., Any], args: Any, kwargs: Any) -> A
         raise
 
 
-def _with_context(metadata: Any, span: Span) -> Any:
-    headers = context_headers(span)
+def _with_context(metadata: Any, span: Span, target: str) -> Any:
+    address = "localhost" if target.startswith("unix") else target.rpartition("/")[2]  # as in dns:///cart:50051
+    headers = context_headers(span, f"grpc://{address}")
     try:
         metadata = tuple(metadata or ())
         if any(key == "baggage" for key, _ in metadata):

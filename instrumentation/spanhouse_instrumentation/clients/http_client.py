@@ -59,10 +59,11 @@ def _start(connection: Any) -> Span | None:
         return None
     request_line, *header_lines = map(to_text, connection._buffer)
     method, target, _version = request_line.rsplit(" ", 2)
-    span = start_span("http_client", method, _full_url(connection, target))
+    url = _full_url(connection, target)
+    span = start_span("http_client", method, url)
     if span is not None:
         existing_names = {line.partition(":")[0].lower() for line in header_lines}
-        for name, value in context_headers(span, existing_names).items():
+        for name, value in context_headers(span, url, existing_names).items():
             connection._buffer.append(f"{name}: {value}".encode("latin-1"))
     return span
 

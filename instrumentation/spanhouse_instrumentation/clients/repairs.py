@@ -8,6 +8,7 @@ from contextvars import ContextVar
 from copy import copy, deepcopy
 from functools import partial
 from typing import Any
+from urllib.parse import urljoin
 
 from opentelemetry.trace import get_current_span
 from wrapt import FunctionWrapper, wrap_function_wrapper
@@ -15,7 +16,7 @@ from wrapt import FunctionWrapper, wrap_function_wrapper
 from spanhouse_instrumentation.call_hooks import call_before
 from spanhouse_instrumentation.clients.botocore import correct_outcomes
 from spanhouse_instrumentation.clients.guard import Function, call_guarded, replace_closure, replace_wrapper
-from spanhouse_instrumentation.clients.headers import set_context
+from spanhouse_instrumentation.clients.headers import remove_withheld_baggage, request_url, set_context
 from spanhouse_instrumentation.clients.responses import follow_response, with_async_body, with_body
 from spanhouse_instrumentation.clients.retries import (
     trace_botocore_retries,
@@ -32,6 +33,8 @@ def repair(instrumentation: str, upstream: Any) -> None:
     match instrumentation:
         case "aiohttp-client":
             upstream.inject = set_context
+            call_before("aiohttp.tracing", "Trace.send_request_start", _note_aiohttp_url)
+            call_before("aiohttp.tracing", "Trace.send_request_redirect", _follow_aiohttp_redirect)
             call_before("aiohttp.tracing", "Trace.send_request_end", _follow_aiohttp_response)
         case "botocore" | "aiobotocore":
             correct_outcomes(upstream)
@@ -40,6 +43,7 @@ def repair(instrumentation: str, upstream: Any) -> None:
             when_imported(f"{upstream.__name__}.extensions.sns", _copy_sns_parameters)
         case "httpx" | "httpx2":
             upstream.inject = set_context
+            call_before(upstream, "_inject_propagation_headers", _note_httpx_url)
             httpx = sys.modules[instrumentation]
             replace_wrapper(httpx.HTTPTransport, "handle_request", partial(_send_with_httpx, with_body))
             replace_wrapper(
@@ -75,16 +79,34 @@ def _parse_length(value: Any) -> int:
         return 0
 
 
+def _note_aiohttp_url(_trace: Any, _method: str, url: Any, _headers: Any) -> None:
+    request_url.set(str(url))
+
+
+def _note_httpx_url(_instance: None, _headers: Any, args: Any, *_others: Any) -> None:
+    request_url.set(str(getattr(args[0], "url", "")))
+
+
+def _follow_aiohttp_redirect(_trace: Any, _method: str, url: Any, headers: Any, response: Any) -> None:
+    remove_withheld_baggage(headers, urljoin(str(url), response.headers.get("Location", "")))
+
+
 def _follow_aiohttp_response(trace: Any, _method: str, _url: Any, _headers: Any, response: Any) -> None:
     if hasattr(trace._trace_config, "_is_instrumented_by_opentelemetry") and trace._trace_config_ctx.span:
         follow_response(trace._trace_config_ctx.span, response)
 
 
 def _send_with_requests(wrapper: Function, send: Function, session: Any, args: Any, kwargs: Any) -> Any:
+    request = args[0] if args else kwargs.get("request")
+    request_url.set(url := str(getattr(request, "url", "")))
+    remove_withheld_baggage(getattr(request, "headers", {}), url)  # the instrumentation does not see redirects
     return call_guarded(wrapper, with_body(send) if kwargs.get("stream") else send, session, args, kwargs)
 
 
 def _send_with_urllib3(wrapper: Function, send: Function, pool: Any, args: Any, kwargs: Any) -> Any:
+    url = str(args[1] if len(args) > 1 else kwargs.get("url"))  # only a proxy gets more than the path
+    host = f"[{pool.host.strip('[]')}]" if ":" in pool.host else pool.host
+    request_url.set(f"{pool.scheme}://{host}" if url.startswith("/") else url)
     if not kwargs.get("preload_content", True):
         send = with_body(send)
     is_positional = len(args) > 3
@@ -141,6 +163,7 @@ def _add_urllib_context(do_open: Function, _handler: Any, args: Any, kwargs: Any
     def send(http_class: Any, req: Any, **options: Any) -> Any:
         if _has_urllib_span.get():
             req = _copy_with_headers(req)
+            request_url.set(req.full_url)
             set_context(req.headers)
         return do_open(http_class, req, **options)
 
@@ -161,6 +184,7 @@ def _send_with_httpx(
 def _copy_tornado_headers(normalize: Function, _instance: None, args: Any, kwargs: Any) -> Any:
     fetch_args, fetch_kwargs = normalize(*args, **kwargs)
     request = fetch_args[0]
+    request_url.set(request.url)
     # Tornado makes the same copy, but only after the instrumentation has written to the program's dictionary.
     request.headers = sys.modules["tornado.httputil"].HTTPHeaders(request.headers)
     return fetch_args, fetch_kwargs

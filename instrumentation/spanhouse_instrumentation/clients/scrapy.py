@@ -30,7 +30,7 @@ async def _download(download: Callable[..., Any], _handler: Any, args: Any, kwar
     span = start_span("scrapy", request.method, request.url)
     if span is None:
         return await download(*args, **kwargs)
-    headers = context_headers(span, {to_text(name).lower() for name in request.headers})
+    headers = context_headers(span, request.url, {to_text(name).lower() for name in request.headers})
     request.headers.update(headers)
     try:
         response = await download(*args, **kwargs)

@@ -3,12 +3,8 @@
 from __future__ import annotations
 
 import re
-from typing import Any
 
 from spanhouse_instrumentation.privacy.scrubbing import scrub_text
-
-# Errors of HTTP clients quote the URL.
-ATTRIBUTES = ("url.*", "http.url", "http.target", "http.*.header.*", "exception.*")
 
 _SUFFIXES = (
     r"token|secret|passw(?:or)?d|signature|credentials?|(?:api|access|app|auth|private|secret|subscription)[_-]?key"
@@ -34,9 +30,9 @@ _QUOTED_CREDENTIALS = re.compile(r"(?<=')[^\s/:']+:(?!\d+')[^\s']+(?=')")  # in 
 _QUERY = re.compile(r"\?[^\s'\"()=]+=[^\s'\"()]*")
 
 
-def mask_query_secrets(value: Any) -> Any:
+def mask_query_secrets(value: str) -> str:
     """Replace the values of parameters such as `token` by REDACTED, as OpenTelemetry does for signatures."""
-    if not isinstance(value, str) or "=" not in value:
+    if "=" not in value:
         return value
     value = _PARAMETER.sub(r"\1REDACTED", value)
     return _NESTED_PARAMETER.sub(r"\1REDACTED", value)

@@ -18,6 +18,8 @@ from spanhouse_instrumentation.privacy.pairs import MASK, Change, change_pairs, 
 # Returns the value to send instead of a string, bytes, a number or a boolean. Equal values have equal results.
 Action = Callable[[Any], Any]
 
+MASK_SECRETS = "mask_secrets"  # the name of the default rules for credentials and SQL
+
 _MAX_CACHED_KEYS = 10_000  # programs have some hundred
 _MATCH_NOTHING = "(?!)"
 _MAX_DEPTH = 32  # of nested values; deeper ones are masked
@@ -43,7 +45,7 @@ class Rule:
     @property
     def is_scrubbing(self) -> bool:
         """Whether the rule only replaces secrets within values, so that another rule decides about the attribute."""
-        return self.name in ("scrub", "mask_query")
+        return self.name in ("scrub", MASK_SECRETS)
 
     def matches(self, key: str) -> bool:
         return self._pattern.match(key) is not None
@@ -63,7 +65,8 @@ class Rules:
 
     def __init__(self, rules: Sequence[Rule]) -> None:
         self.rules = tuple(rules)
-        self._text_rules = (*_first(self.rules, "mask_query"), *_first(self.rules, "scrub"))
+        general_rules = [rule for rule in self.rules if "*" in rule.patterns]
+        self._text_rules = (*_first(general_rules, MASK_SECRETS), *_first(self.rules, "scrub"))
         self._rules_by_key: dict[str, tuple[Rule, ...]] = {}
 
     @suppress_errors(default=None)
@@ -83,7 +86,9 @@ class Rules:
         if rules is None:
             rules = self._select_rules(key)
         if inherited_rules and (not rules or rules[-1].is_scrubbing):
-            rules = inherited_rules
+            # The name of a member, such as `password`, can reveal a secret that the name of its mapping does not.
+            own_rules = _first(rules, MASK_SECRETS) if _is_readable(inherited_rules) else []
+            rules = tuple(dict.fromkeys((*own_rules, *inherited_rules)))
         if rules and rules[-1].action is None:
             return rules[-1].apply(value)
         if isinstance(value, str) and self._pair_rules and _is_readable(rules):
@@ -141,9 +146,9 @@ class Rules:
             deciding = [Rule("drop", (key,))]
         rules = tuple(deciding[:1])
         if not deciding or deciding[0].is_readable:
-            rules = (*_first(matching, "mask_query"), *_first(matching, "scrub"), *rules)
+            rules = (*_first(matching, MASK_SECRETS), *_first(matching, "scrub"), *rules)
         elif deciding[0].name == "keep" and key not in deciding[0].patterns:  # only the full name overrides a default
-            rules = (*_first(matching, "mask_query"), *rules)
+            rules = (*_first(matching, MASK_SECRETS), *rules)
         if len(self._rules_by_key) >= _MAX_CACHED_KEYS:
             self._rules_by_key.clear()
         self._rules_by_key[key] = rules

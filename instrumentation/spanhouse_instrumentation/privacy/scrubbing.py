@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Callable, Iterable
 
 from .recognition import is_card, is_mail, is_placeholder
 
@@ -49,9 +50,7 @@ _REDIS_AUTH = re.compile(
     re.ASCII,
 )
 # Each pattern with a text that all its matches contain, in lower case.
-_NAMED_SECRETS = (
-    ("=", _SECRET_PAIR),
-    ("=", _SECRET_PARAMETER),
+UNPAIRED_SECRETS = (
     ("--", _SECRET_OPTION),
     (" '", _SQL_PASSWORD),
     ("')", _SECRET_TUPLE),
@@ -60,6 +59,7 @@ _NAMED_SECRETS = (
     (": ", _HEADER),
     ("auth ", _REDIS_AUTH),
 )
+_NAMED_SECRETS = (("=", _SECRET_PAIR), ("=", _SECRET_PARAMETER), *UNPAIRED_SECRETS)
 _FLAG_OR_MEASUREMENT = re.compile(r"(?i:true|false)|\d{1,6}\.\d+(?:m?s)?")
 _BEARER = re.compile(r"\b(authorization\W{1,4})?(bearer|basic)\s+([A-Za-z0-9._~+/=-]{8,})", re.IGNORECASE)
 _PROSE = re.compile(r"[A-Za-z][a-z]{1,15}(?:[/-][a-z]{2,16})?\.*|error_description=")
@@ -92,23 +92,24 @@ def scrub_text(text: str) -> str:
     Tokens are JSON web tokens, what follows `Bearer` or `Basic`, and the values of pairs such as `password=…`.
     Further calls do not change the text.
     """
-    return _scrub(text, 0)
+    return change_strings(text, _replace_secrets)
 
 
-def _scrub(text: str, depth: int) -> str:
+def change_strings(text: str, change: Callable[[str], str], depth: int = 0) -> str:
+    """Apply a function to a text, or to each of its strings if it is JSON with escapes."""
     if "\\" in text and depth < _MAX_JSON_DEPTH and _JSON_START.match(text):
-        result = _BETWEEN_QUOTES.sub(lambda match: _scrub_json_string(match[0], depth), text)
+        result = _BETWEEN_QUOTES.sub(lambda match: _change_json_string(match[0], change, depth), text)
     else:
-        result = _replace_secrets(text)
+        result = change(text)
     if result != text and _JSON_START.match(text):  # in place of a number, [card] needs quotes
         return _STRING_OR_BARE_CARD.sub(lambda match: match[1] or '"[card]"', result)
     return result
 
 
-def _scrub_json_string(escaped: str, depth: int) -> str:
+def _change_json_string(escaped: str, change: Callable[[str], str], depth: int) -> str:
     """Decode a string first, because the letters and digits of an escape would count as a part of the next word."""
     if "\\" not in escaped:
-        return _replace_secrets(escaped)
+        return change(escaped)
     # A limit on the length of attributes can cut the last escape.
     for end in (len(escaped), escaped.rindex("\\")):
         try:
@@ -116,34 +117,38 @@ def _scrub_json_string(escaped: str, depth: int) -> str:
         except ValueError:
             continue
         if len(escaped) - end < len(r"\u0000"):
-            scrubbed = _scrub(text, depth + 1)
+            scrubbed = change_strings(text, change, depth + 1)
             if scrubbed == text:
                 return escaped
             return json.dumps(scrubbed, ensure_ascii=escaped.isascii() or r"\u" in escaped)[1:-1] + escaped[end:]
-    return _replace_secrets(escaped)
+    return change(escaped)
 
 
 def _replace_secrets(text: str) -> str:
     text = _replace_cards(text)
     if "://" in text:
         text = _URL_PASSWORD.sub("[password]@", text)
-    text = _BEARER.sub(_replace_bearer, text)
-    lower_text = text.lower()
-    for marker, pattern in _NAMED_SECRETS:
-        if marker in lower_text:
-            text = pattern.sub(_replace_value, text)
-    if "eyJ" in text:
-        text = _JWT.sub("[token]", text)
+    text = replace_tokens(text, _NAMED_SECRETS, lambda word: not _PROSE.fullmatch(word))
     if "@" in text or "%40" in text:
         text = _DSN_PASSWORD.sub("[password]@", text)
         text = _MAIL.sub(lambda match: "[mail]" if is_mail(match) else match[0], text)
     return text
 
 
-def _replace_bearer(match: re.Match[str]) -> str:
+def replace_tokens(text: str, secrets: Iterable[tuple[str, re.Pattern[str]]], is_token: Callable[[str], bool]) -> str:
+    """Replace JSON web tokens and the values of patterns. is_token: judges the word after `Bearer` or `Basic`."""
+    text = _BEARER.sub(lambda match: _replace_bearer(match, is_token), text)
+    lower_text = text.lower()
+    for marker, pattern in secrets:
+        if marker in lower_text:
+            text = pattern.sub(_replace_value, text)
+    return _JWT.sub("[token]", text) if "eyJ" in text else text
+
+
+def _replace_bearer(match: re.Match[str], is_token: Callable[[str], bool]) -> str:
     header, scheme, token = match.groups()
     is_header = header or (scheme == "Bearer" and match[0] == match.string)
-    if not is_header and _PROSE.fullmatch(token):
+    if not is_header and not is_token(token):
         return match[0]
     return match[0].removesuffix(token) + "[token]"
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 import os
 from functools import cache, partial
 
-from spanhouse_instrumentation.privacy import query_secrets
+from spanhouse_instrumentation.privacy import credentials
 from spanhouse_instrumentation.privacy.censor import Censor, OpenCensor
-from spanhouse_instrumentation.privacy.rules import Rule, Rules
+from spanhouse_instrumentation.privacy.rules import MASK_SECRETS, Rule, Rules
 from spanhouse_instrumentation.settings import Settings
 
 # Attributes that identify a user or a client, by their current and former names in the semantic conventions. On a
@@ -49,7 +49,13 @@ def _create_rules(rules: list[Rule], settings: Settings) -> Censor:
 
 def _create_default_rules() -> list[Rule]:
     drops = [Rule("drop", names, is_default=True) for names in DEFAULT_DROPS]
-    return [*drops, Rule("mask_query", query_secrets.ATTRIBUTES, query_secrets.mask_query_secrets, is_default=True)]
+    return [
+        *drops,
+        Rule(MASK_SECRETS, credentials.STATEMENT_KEYS, credentials.mask_statement, is_default=True),
+        Rule(MASK_SECRETS, credentials.SECRET_KEYS, credentials.mask_secret, is_default=True),
+        Rule(MASK_SECRETS, credentials.TOKEN_KEYS, credentials.mask_token, is_default=True),
+        Rule(MASK_SECRETS, ("*",), credentials.mask_text, is_default=True),
+    ]
 
 
 def _create_masking_rules() -> Rules:

@@ -12,6 +12,7 @@ from opentelemetry.sdk.resources import Resource
 from opentelemetry.sdk.trace import SpanProcessor, TracerProvider
 from opentelemetry.sdk.trace.export import BatchSpanProcessor
 
+from spanhouse_instrumentation.clients.baggage import baggage_policy
 from spanhouse_instrumentation.coexistence.exporters import watch_exporters
 from spanhouse_instrumentation.coexistence.traces import use_tracer_provider
 from spanhouse_instrumentation.concurrency.inherited_trace import is_inherited
@@ -65,6 +66,7 @@ def install_providers(settings: Settings, environment: Mapping[str, str], resour
         # The gRPC exporters import the SDK for logs, which starts threads. Python forbids that during the exit.
         import_module("spanhouse_instrumentation.otel_logs")
     censor = create_censor(settings)
+    baggage_policy.censor, baggage_policy.private_hosts = censor, settings.private_hosts
     providers.meter = NoOpMeterProvider()  # without one of ours, instrumentations would use the program's
     # Metrics come first, because the other exporters count what they send.
     metric_flushes = _install_meter_provider(settings, environment, resource, censor)

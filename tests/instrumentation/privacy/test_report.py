@@ -16,7 +16,7 @@ def test_report_shows_censored_examples_and_hits():
         ["rule", "hits"],
         ["url", "1"],
         ["bucket", "1"],
-        ["scrub", "3"],
+        ["scrub", "2"],
     ]
 
 

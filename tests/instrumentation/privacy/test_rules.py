@@ -53,13 +53,13 @@ def test_default_drops_need_rule_with_full_name():
 
 
 def test_secrets_are_scrubbed_before_truncation_and_regardless_of_order():
-    rules = censor("- truncate: db.query.text\n  to: 12\n- keep: order.id\n- hash: mail\n- scrub: '*'\n")
+    rules = censor("- truncate: shop.note\n  to: 12\n- keep: order.id\n- hash: mail\n- scrub: '*'\n")
     card = "4111111111111111"
     attributes = censor_attributes(
-        rules, {"db.query.text": f"card {card}", "order.id": card, "mail": "a@b.example", "other": card}
+        rules, {"shop.note": f"card {card}", "order.id": card, "mail": "a@b.example", "other": card}
     )
     mail_hash = attributes.pop("mail")
-    assert attributes == {"db.query.text": "card [card]", "order.id": card, "other": "[card]"}
+    assert attributes == {"shop.note": "card [card]", "order.id": card, "other": "[card]"}
     assert mail_hash != censor_attributes(rules, {"mail": "c@b.example"})["mail"]
 
 
