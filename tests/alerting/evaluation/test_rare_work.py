@@ -202,6 +202,26 @@ async def test_failed_job_may_have_unequal_gaps_and_waits_for_its_retries(compan
     assert await company.replay("JobFailed", 0, 40) == expected
 
 
+async def test_success_on_other_hosts_does_not_hide_a_failed_job(company):
+    def job(name, hosts, today, failures):
+        earlier = [day + minute for day in range(-6 * DAY, 0, DAY) for minute in hosts]
+        return runs(name, [*earlier, *today]) + runs(name, failures, error=True)
+
+    spans = {
+        "together": job("together", (0, 0.1, 0.2), (0, 0.2), [0.1]),
+        "in turn": job("in turn", (0, 2, 4), (0, 4), [2]),
+        "retried": job("retried", (0, 0.1, 0.2), (0, 0.2, 2), [0.1]),
+        "repaired": job("repaired", (0, 0.1, 0.2), (0, 0.2, 20), [0.1]),
+        "host removed": job("host removed", (0, 0.1, 0.2), (0, 0.2), []),
+    }
+    company.send(spans, arrival=21)
+
+    await company.evaluate(0, 40)
+
+    expected = {"together": [(6, None)], "in turn": [(12, None)], "repaired": [(6, 21)]}
+    assert company.fired("JobFailed") == expected == await company.replay("JobFailed", 0, 40)
+
+
 async def test_failures_with_a_new_exception_alert_until_requests_succeed(company):
     spans = orders(spread(-12, 0)) + orders(spread(0, 60), two_in_five("Error: invalid token")) + orders(spread(60, 80))
     company.send({"payment": spans}, arrival=80)

@@ -1,6 +1,7 @@
 """Regular jobs that miss some runs, and rare jobs that fail. Times are unix seconds."""
 
 import math
+from collections import deque
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import islice
 from typing import NamedTuple
@@ -38,6 +39,7 @@ _RARE_INTERVAL = 1.1 * HOUR_S
 """Over an hour, even with the jitter of an hourly job."""
 _MIN_RETRY_WAIT, _MAX_RETRY_WAIT = 5 * MINUTE_S, 30 * MINUTE_S
 _SUCCESSFUL_INTERVALS = 14
+_COMPARED_RUNS = 3
 _REST = 5 * MINUTE_S
 """While nothing is due, jobs are read this often. A failure waits as long for a retry."""
 
@@ -148,12 +150,15 @@ async def read_failed_jobs(inquiry: Inquiry) -> Matrix:
         return _build_matrix(inquiry, [], ledger.series)
     jobs, alerts = _select_jobs(inquiry, ledger, "errors")
     series, is_calm = [], not alerts
-    for key, runs in jobs.items():
+    for key, all_runs in jobs.items():
         check_deadline()
+        # The last failure of a run can precede its last successes.
+        recent = max(int(all_runs["first"].searchsorted(times[0] - HOUR_S, "right")) - 1, 0)
+        if key not in alerts and not all_runs["errors"][recent:].any():
+            continue
+        runs = _mark_incomplete_runs(all_runs)
         has_failed = np.full(len(times), key in alerts)
         current = max(int(runs["first"].searchsorted(times[0], "right")) - 1, 0)
-        if key not in alerts and not runs["errors"][current:].any():
-            continue
         successes = runs["first"][current:][runs["errors"][current:] < runs["requests"][current:]]
         has_failed &= times < successes.min(initial=math.inf)
         for start, end in _find_failures(runs, times[0]):
@@ -163,6 +168,27 @@ async def read_failed_jobs(inquiry: Inquiry) -> Matrix:
     if is_calm:
         ledger.rest(times[-1], _REST)
     return _build_matrix(inquiry, series, jobs)
+
+
+def _mark_incomplete_runs(runs: Activity) -> Activity:
+    """Count a run with a failure as failed, until it has as many successes as each of the previous runs.
+
+    Rollups have no hosts. But a backup on three hosts succeeds three times a night. A night with a failure and two
+    successes has left a host out, whereas a failure and three successes include its retry, on whichever host.
+    """
+    groups = np.split(runs.copy(), np.flatnonzero(runs["first"][1:] - runs["last"][:-1] > HOUR_S) + 1)
+    counts: deque[float] = deque(maxlen=_COMPARED_RUNS)  # the successes of the last complete runs
+    for number, group in enumerate(groups):
+        usual = counts[0] if len(counts) == _COMPARED_RUNS and len(set(counts)) == 1 else 0
+        successes = np.cumsum(group["requests"] - group["errors"])
+        has_had_failure = np.cumsum(group["errors"]) > 0
+        is_incomplete = has_had_failure & (successes < usual)
+        if is_incomplete.any():
+            group["errors"][is_incomplete] = group["requests"][is_incomplete]
+            groups[number] = group[has_had_failure]
+        if len(group) and not is_incomplete[-1]:
+            counts.append(successes[-1])
+    return np.concatenate(groups)
 
 
 def _find_failures(runs: Activity, since: float) -> Iterator[tuple[float, float]]:
