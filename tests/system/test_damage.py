@@ -94,6 +94,15 @@ def test_unreadable_part_is_reported_and_repaired_while_the_server_runs(director
             assert (
                 "damaged" in client.get(f"/api/v1/traces/{intact['traces'][0]['trace_id']}").headers["Spanhouse-Damage"]
             )
+            for day, is_damaged in ((0, True), (1, False)):
+                start, end = directory.days[day], directory.days[day] + 60 * SECOND
+                for response in (
+                    client.get(f"/tempo/api/search?start={start // SECOND}&end={end // SECOND}"),
+                    client.get(f"/api/traces?service=stock&start={start // 1000}&end={end // 1000}"),
+                ):
+                    assert (response.status_code, "damaged" in response.headers.get("Warning", "")) == (200, is_damaged)
+            for path in ("/api/traces", "/api/v3/traces", "/tempo/api/v2/traces"):
+                assert "damaged" in client.get(f"{path}/{intact['traces'][0]['trace_id']}").headers["Warning"]
         for path in ("/prometheus/api/v1/query", "/loki/api/v1/query"):
             query = "up" if "prom" in path else 'sum(count_over_time({service_name="stock"}[5d]))'
             assert "damaged or missing" in server.get_json(path, query=query)["warnings"][0]

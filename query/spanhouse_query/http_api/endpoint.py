@@ -71,6 +71,10 @@ class RequestContext:
     def origin(self) -> Origin:
         return self._require_admission().origin
 
+    def name_target(self, name: str) -> None:
+        """Tell the audit log the name of what the request changes, if its path has only an id."""
+        self._require_admission().target_names.append(name)
+
     def may(self, action: Action, tenant: str | None = None) -> bool:
         """Return whether the client may perform an action, by default for the tenant of the request."""
         tenant = tenant or self.reader.tenant
@@ -128,6 +132,7 @@ class Endpoint:
     signals: those that it reads. The collector of the same process stores their recent data first.
     expires: the data whose retention limits the answer. If the request begins earlier, the response says so. None
         leaves this to the handler.
+    warns_of_damage: whether damage in the range of the request is a warning, for answers without `meta`.
     replaces: whether it may replace a registered endpoint with the same method and path.
     """
 
@@ -148,6 +153,7 @@ class Endpoint:
     is_query: bool = True
     signals: tuple[str, ...] = ("traces", "metrics", "logs")
     expires: DataKind | None = "days"
+    warns_of_damage: bool = False
     replaces: bool = False
     dependencies: tuple[object, ...] = ()
     methods: tuple[str, ...] = field(init=False)
@@ -178,6 +184,8 @@ class Endpoint:
         """Run the handler with its dependencies."""
         if self.expires and parameters.earliest is not None:
             context.reader.note_expiry(self.expires, parameters.earliest)
+        if self.warns_of_damage:
+            context.reader.warn_of_damage(parameters.earliest, parameters.latest)
         try:
             return await self.handler(*self.dependencies, context, parameters)
         except Problem as problem:

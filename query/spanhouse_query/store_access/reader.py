@@ -352,8 +352,16 @@ class Reader:
     def find_damage(self, *other_ranges: TimeRange) -> DamagedData | None:
         """Return the damage that can make the data of the request's range, or of other ones, incomplete."""
         ranges = (self.time_range, *other_ranges)
-        start, end = min(each.start for each in ranges) // SECOND_NS, max(each.end for each in ranges) // SECOND_NS + 1
+        return self._find_damage(min(each.start for each in ranges), max(each.end for each in ranges))
+
+    def _find_damage(self, start_ns: int, end_ns: int) -> DamagedData | None:
+        start, end = start_ns // SECOND_NS, end_ns // SECOND_NS + 1
         return summarize_damage([damage for damage in self.store.damage.entries if damage.affects(start, end)])
+
+    def warn_of_damage(self, start: int | None = None, end: int | None = None) -> None:
+        """Let a response without `Meta` say so if damage can make the data of a range incomplete."""
+        if damage := self._find_damage(start or 0, end or MAX_STORED_TIME):
+            self.warn(damage.message)
 
     async def freshness(self, resources: str = "resources") -> int:
         """Return when the newest stored data arrived, in milliseconds since 1970. Later calls return the same time.

@@ -30,11 +30,13 @@ ORDER BY name, span_kind
 
 async def service_names(context: RequestContext) -> list[str]:
     """Return the names of all services that have stored spans."""
+    context.reader.warn_of_damage()
     return [row["name"] for row in await context.reader.rows(SERVICES_SQL, since=_first_day(context))]
 
 
 async def service_operations(context: RequestContext, service: str, kind: str = "") -> list[JaegerOperation]:
     """Return the names and kinds of a service's spans. kind: only spans of this kind; empty for all."""
+    context.reader.warn_of_damage()
     rows = await context.reader.rows(OPERATIONS_SQL, service=service, kind=kind.lower(), since=_first_day(context))
     return [JaegerOperation(name=row["name"], spanKind=row["span_kind"]) for row in rows]
 
@@ -47,6 +49,7 @@ def _first_day(context: RequestContext) -> int:
 async def service_dependencies(context: RequestContext, time_range: TimeRange) -> list[JaegerDependency]:
     """Return the calls between services for Jaeger's API. Calls from a service to itself are left out."""
     context.reader.note_expiry("days", time_range.start)
+    context.reader.warn_of_damage(time_range.start, time_range.end)
     answer = await read_service_map(
         context,
         ServiceMapParameters.model_construct(from_=time_range.start, to=time_range.end, checks="true", sidecars="true"),

@@ -1,5 +1,6 @@
 """Search for traces with the parameters of Jaeger's API."""
 
+from collections.abc import Sequence
 from functools import partial
 
 from spanhouse_storage.semantics.conventions import SCOPE_NAME, SCOPE_VERSION
@@ -55,7 +56,13 @@ def searched_range(context: RequestContext, query: QueryParameters) -> TimeRange
         raise invalid_parameter("start", "the start of the time range must be earlier than its end")
     time_range = TimeRange(query.start, min(query.end, MAX_STORED_TIME))
     context.reader.note_expiry("spans", time_range.start)
+    context.reader.warn_of_damage(time_range.start, time_range.end)
     return time_range
+
+
+async def locate_requested_traces(context: RequestContext, trace_ids: Sequence[str]) -> list[TraceExtent]:
+    context.reader.warn_of_damage()
+    return await locate_traces(context.reader, trace_ids)
 
 
 async def _build_filter(context: RequestContext, query: FindTracesParameters) -> tuple[TimeRange, SpanFilter]:

@@ -17,14 +17,14 @@ from spanhouse_query.compat.jaeger.parameters import (
     TraceParameters,
     TracesParameters,
 )
-from spanhouse_query.compat.jaeger.search import find_extents
+from spanhouse_query.compat.jaeger.search import find_extents, locate_requested_traces
 from spanhouse_query.compat.jaeger.traces import traces_json
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import NoParameters
 from spanhouse_query.http_api.problems import invalid_parameter, not_found
 from spanhouse_query.http_api.streaming import stream_response
 from spanhouse_query.store_access.time_range import TimeRange
-from spanhouse_query.traces.extent import TraceExtent, locate_traces
+from spanhouse_query.traces.extent import TraceExtent
 
 
 async def jaeger_services(context: RequestContext, _: NoParameters) -> JaegerNames:
@@ -49,7 +49,7 @@ async def jaeger_dependencies(context: RequestContext, parameters: DependenciesP
 
 
 async def jaeger_trace(context: RequestContext, parameters: TraceParameters) -> Response:
-    traces = await locate_traces(context.reader, [parameters.trace_id])
+    traces = await locate_requested_traces(context, [parameters.trace_id])
     if not traces:
         raise not_found("trace not found")
     return await _traces(context, traces, is_raw=parameters.raw)
@@ -58,7 +58,7 @@ async def jaeger_trace(context: RequestContext, parameters: TraceParameters) -> 
 async def jaeger_traces(context: RequestContext, parameters: TracesParameters) -> Response:
     """Answer with the traces of the given ids, or search if there are none."""
     if trace_ids := list(dict.fromkeys(parameters.traceID)):
-        traces = await locate_traces(context.reader, trace_ids)
+        traces = await locate_requested_traces(context, trace_ids)
         stored_ids = {trace_id for trace in traces for trace_id in trace.trace_ids}
         missing_ids = [trace_id for trace_id in trace_ids if trace_id not in stored_ids]
         return await _traces(context, traces, missing_ids, is_raw=parameters.raw)

@@ -24,7 +24,7 @@ from spanhouse_query.compat.jaeger.parameters import (
     OperationsParameters,
     TimesParameters,
 )
-from spanhouse_query.compat.jaeger.search import find_extents, find_summaries
+from spanhouse_query.compat.jaeger.search import find_extents, find_summaries, locate_requested_traces
 from spanhouse_query.compat.jaeger.spans import jaeger_find_spans
 from spanhouse_query.compat.jaeger.structured_filter import LEVELS, OPERATORS
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -32,7 +32,7 @@ from spanhouse_query.http_api.parameters import NoParameters
 from spanhouse_query.http_api.problems import not_found
 from spanhouse_query.http_api.streaming import stream_response, wrap_in_object
 from spanhouse_query.store_access.time_range import TimeRange
-from spanhouse_query.traces.extent import NO_TRACES, TraceExtent, locate_traces
+from spanhouse_query.traces.extent import NO_TRACES, TraceExtent
 from spanhouse_query.traces.otlp import stream_json
 from spanhouse_query.traces.otlp_json import encode_json
 
@@ -57,7 +57,7 @@ async def jaeger_get_capabilities(context: RequestContext, _: NoParameters) -> G
 
 
 async def jaeger_get_trace(context: RequestContext, parameters: GetTraceParameters) -> Response:
-    return await _traces(context, await locate_traces(context.reader, [parameters.trace_id]), is_raw=parameters.raw)
+    return await _traces(context, await locate_requested_traces(context, [parameters.trace_id]), is_raw=parameters.raw)
 
 
 async def jaeger_find_traces(context: RequestContext, parameters: FindTracesParameters) -> Response:

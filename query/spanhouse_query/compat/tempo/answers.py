@@ -155,7 +155,7 @@ class MetricsAnswer(BaseModel):
     """Members that all answers with metrics have beside their series."""
 
     metrics: Inspected
-    status: str | None = Field(None, description="PARTIAL if series are left out, or spans have expired.")
+    status: str | None = Field(None, description="PARTIAL if series are left out, or spans are expired or damaged.")
     message: str | None = Field(None, description="Explanation of a partial answer.")
 
 

@@ -25,6 +25,7 @@ _endpoint = partial(
     adapter=TempoAdapter,
     signals=("traces",),
     expires="spans",
+    warns_of_damage=True,
     error_model=TempoRefusal,
     narrowing_hint="ask for a shorter time or add conditions",
 )
