@@ -34,16 +34,16 @@ class Authorization:
                 self.record_refusal(identity, action.name.lower(), tenant, target)
             raise self._refusal(identity, action, tenant)
 
-    async def authorize(self, identity: Identity, action: Action, tenant: str, target: str) -> None:
-        """Call `require`, and record the action: a change before this returns. Raises StoreError if that fails."""
+    async def authorize(self, identity: Identity, action: Action, tenant: str, target: str) -> int | None:
+        """Call `require`, and record the action. For a change, return the number of its record, or raise StoreError."""
         self.require(identity, action, tenant, target)
         if action in (Action.READ, Action.READ_PRIVACY, Action.SEND_TEST_TRACE) and not identity.is_known:
-            return
+            return None
         event = Event.of(identity, action.name.lower(), tenant=tenant, target=target)
         if action in (Action.READ, Action.READ_PRIVACY):
             self._audit.count_read(event)
-        else:
-            await self._audit.record(event, is_essential=action in (Action.MANAGE_ACCESS, Action.MANAGE_DATA))
+            return None
+        return await self._audit.record(event, is_essential=action in (Action.MANAGE_ACCESS, Action.MANAGE_DATA))
 
     def record_refusal(self, identity: Identity, action: str, tenant: str, target: str) -> None:
         if not identity.is_known:  # strangers could write any text into the audit log of any tenant

@@ -64,8 +64,11 @@ class Documents:
             raise conflict(f"a tenant can have {MAX_DOCUMENTS:,} {self._kind}s; delete one first")
         return await self._append(tenant, latest, content)
 
-    async def delete(self, tenant: str, document_id: str) -> None:
-        await self._append(tenant, await self.get(tenant, document_id), "")
+    async def delete(self, tenant: str, document_id: str) -> Document:
+        """Delete a document, and return its last revision."""
+        document = await self.get(tenant, document_id)
+        await self._append(tenant, document, "")
+        return document
 
     async def latest(self, tenant: str, document_id: str) -> Document:
         """Return a document, which is empty if it does not exist."""

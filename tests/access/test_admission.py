@@ -1,8 +1,12 @@
 """The check of requests, in an application of this process whose store can fail."""
 
+from functools import partial
+
 import anyio
 import pytest
 from prometheus_client import CollectorRegistry
+from spanhouse_access.administration import verify_retained_records
+from spanhouse_access.audit.records import read_latest
 from spanhouse_access.config import AccessConfig
 from spanhouse_access.control import AccessControl
 from spanhouse_access.roles import Action
@@ -105,6 +109,26 @@ def test_change_is_not_made_without_its_record(shared_store, access, tokens, mon
 
         assert client.post("/api/v1/views", json={"name": "errors", "url": "/errors"}).status_code == 503
         assert client.get("/api/v1/views").json()["views"] == []
+
+
+@pytest.mark.slow
+def test_audit_log_has_the_outcome_and_the_name_of_a_change(shared_store, access, tokens):
+    path = "/api/v1/dashboards/sales"
+    with serve(shared_store, access) as client:
+        client.post("/api/v1/sign-in", json=SIGN_IN)
+        responses = [client.put(path, json={"name": name}) for name in ("Sales", "Sales 2")]
+        responses += [client.delete(path), client.delete(path)]
+        assert [response.status_code for response in responses] == [200, 409, 200, 404]
+        records = client.portal.call(partial(read_latest, access.directory.pool, 0, 2**50, tenants=["shop"], limit=4))
+        verification = client.portal.call(verify_retained_records, access.directory, ())
+
+    assert [(record.target, record.outcome) for record in reversed(records)] == [
+        (f"PUT {path}: Sales", "allowed"),
+        (f"PUT {path}: Sales 2", "rejected"),
+        (f"DELETE {path}: Sales", "allowed"),
+        (f"DELETE {path}", "rejected"),
+    ]
+    assert not verification.faults
 
 
 @pytest.mark.slow

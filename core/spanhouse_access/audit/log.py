@@ -13,7 +13,8 @@ from spanhouse_runtime.units import HOUR_MS
 from spanhouse_storage import QueryPool, StoreError
 from spanhouse_storage.rows import insert_rows, select_rows
 
-from spanhouse_access.audit.records import CHECKPOINT, Event, Head, Record
+from spanhouse_access.audit.records import AMENDMENT, CHECKPOINT, Event, Head, Outcome, Record
+from spanhouse_access.identity import Identity
 
 logger = logging.getLogger("spanhouse")
 
@@ -44,12 +45,24 @@ class AuditLog:
         self._repetitions: Counter[Event] = Counter()
         self._lock = anyio.Lock()
 
-    async def record(self, event: Event, *, is_essential: bool = True) -> None:
-        """Store an event before its change is made. Raises StoreError, and then the change must not be made.
+    async def record(self, event: Event, *, is_essential: bool = True) -> int:
+        """Store an event before its change is made, and return the number of its record.
 
+        Raises StoreError, and then the change must not be made.
         is_essential: whether to use the spare space if the disk is full.
         """
-        await self._append(Counter([event]), is_essential=is_essential and event.action != CHECKPOINT)
+        return await self._append(Counter([event]), is_essential=is_essential and event.action != CHECKPOINT)
+
+    async def amend(self, number: int, outcome: Outcome, name: str) -> None:
+        """Add to a record how its change has ended, and the name of what it concerns."""
+        event = Event.of(Identity("", "anonymous"), AMENDMENT, target=f"{number} {name}", outcome=outcome)
+        if outcome == "failed":  # the store may be down, and the client should not wait for it again
+            self.record_later(event)
+            return
+        try:
+            await self.record(event, is_essential=False)
+        except StoreError:
+            self.record_later(event)
 
     async def record_all(self, events: Iterable[Event]) -> None:
         """Do the same as `record` for several essential events, with one insert."""
@@ -117,7 +130,7 @@ class AuditLog:
 
     async def _append(
         self, counts: Counter[Event], clear: Callable[[], None] = lambda: None, *, is_essential: bool = False
-    ) -> None:
+    ) -> int:
         async with self._lock:
             # A failed insert may have been stored. Other records with the same numbers would look like tampering.
             await self._insert_unconfirmed(is_essential)
@@ -126,6 +139,7 @@ class AuditLog:
                 self._head = self._unconfirmed[-1].head
             clear()
             await self._insert_unconfirmed(is_essential)
+            return self._head.number
 
     async def _insert_unconfirmed(self, is_essential: bool) -> None:
         if self._unconfirmed:

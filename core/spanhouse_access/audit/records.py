@@ -9,10 +9,15 @@ from spanhouse_storage import QueryPool
 
 from spanhouse_access.identity import Identity
 
-type Outcome = Literal["allowed", "refused"]
+type Outcome = Literal["allowed", "refused", "rejected", "failed"]
 
 CHECKPOINT = "checkpoint"
 """The action of records whose target is a JSON list of the heads of other chains."""
+AMENDMENT = "amendment"
+"""The action of records that complete an earlier one of their chain, which was stored before its change was tried.
+
+Their target is the number of that record, a space, and the name of what was changed. Their outcome replaces its own.
+"""
 _MAX_TEXT = 1000
 
 
@@ -83,17 +88,35 @@ class Record:
 SELECT_RECORDS = f"SELECT DISTINCT {', '.join(column.name for column in fields(Record))} FROM audit_log"
 _LATEST = f"""
 {SELECT_RECORDS}
-WHERE at >= {{start:Int64}} AND at < {{end:Int64}} AND action != '{CHECKPOINT}' AND {{actor:String}} IN ('', actor)
-    AND ({{is_all:Bool}} OR has({{tenants:Array(String)}}, tenant))
+WHERE at >= {{start:Int64}} AND at < {{end:Int64}} AND action NOT IN ('{CHECKPOINT}', '{AMENDMENT}')
+    AND {{actor:String}} IN ('', actor) AND ({{is_all:Bool}} OR has({{tenants:Array(String)}}, tenant))
 ORDER BY at DESC, chain DESC, number DESC
 LIMIT {{limit:UInt32}}
+"""
+_AMENDMENTS = f"""
+SELECT chain, target, outcome FROM audit_log WHERE at >= {{start:Int64}} AND action = '{AMENDMENT}' ORDER BY number
 """
 
 
 async def read_latest(
     pool: QueryPool, start: int, end: int, *, tenants: list[str] | None, actor: str = "", limit: int
 ) -> list[Record]:
-    """Return the records of a time range, the newest first. tenants: None for all records. Raises StoreError."""
+    """Return the records of a time range with their amendments, the newest first. Raises StoreError.
+
+    tenants: None for all records.
+    """
     selection = {"actor": actor, "is_all": tenants is None, "tenants": tenants or []}
     result = await pool.rows(_LATEST, {"start": start, "end": end, "limit": limit, **selection})
-    return [Record(**row) for row in result.rows]
+    records = [Record(**row) for row in result.rows]
+    amendments = await pool.rows(_AMENDMENTS, {"start": records[-1].at if records else end})
+    details = {}
+    for row in amendments.rows:
+        number, _, name = row["target"].partition(" ")
+        details[row["chain"], number] = name, row["outcome"]
+    return [
+        _amend(record, *details.get((record.chain, str(record.number)), ("", record.outcome))) for record in records
+    ]
+
+
+def _amend(record: Record, name: str, outcome: str) -> Record:
+    return replace(record, target=f"{record.target}: {name}" if name else record.target, outcome=outcome)

@@ -36,7 +36,7 @@ class AuditRecord(BaseModel):
     action: str
     tenant: str = Field(description="Empty if the action concerns no single tenant.")
     target: str
-    outcome: str = Field(description="allowed or refused.")
+    outcome: str = Field(description="allowed, refused (no permission), rejected (invalid or in conflict) or failed.")
     count: int = Field(description="How often it happened. Reads have one record for each user, tenant and hour.")
     chain: str = Field(description="Id of the process that has written the record.")
     number: int = Field(description="Position in the chain.")

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
+import orjson
 from anyio import to_thread
 from pydantic import BaseModel, Field, RootModel, ValidationError
 from spanhouse_access.roles import Action
@@ -125,12 +126,14 @@ async def get_dashboard(dashboards: Dashboards, context: RequestContext, paramet
 async def create_dashboard(
     dashboards: Dashboards, context: RequestContext, parameters: CreateParameters
 ) -> DashboardAnswer:
+    context.name_target(parameters.body.name)
     return _answer(await dashboards.stored.create(context.reader.tenant, _serialize(parameters.body)))
 
 
 async def replace_dashboard(
     dashboards: Dashboards, context: RequestContext, parameters: ReplaceParameters
 ) -> DashboardAnswer:
+    context.name_target(parameters.body.name)
     dashboards.check_editable(parameters.id)
     content = _serialize(parameters.body)
     return _answer(await dashboards.stored.replace(context.reader.tenant, parameters.id, parameters.revision, content))
@@ -138,7 +141,8 @@ async def replace_dashboard(
 
 async def delete_dashboard(dashboards: Dashboards, context: RequestContext, parameters: IdParameters) -> Deleted:
     dashboards.check_editable(parameters.id)
-    await dashboards.stored.delete(context.reader.tenant, parameters.id)
+    document = await dashboards.stored.delete(context.reader.tenant, parameters.id)
+    context.name_target(orjson.loads(document.content)["name"])
     return Deleted(id=parameters.id)
 
 
@@ -152,6 +156,7 @@ async def import_dashboard(
     dashboards: Dashboards, context: RequestContext, parameters: ImportParameters
 ) -> ImportAnswer:
     dashboard, notes = await to_thread.run_sync(_read_file, parameters.body.root)
+    context.name_target(dashboard.name)
     document = await dashboards.stored.create(context.reader.tenant, _serialize(dashboard))
     return ImportAnswer(**dict(_answer(document)), notes=notes)
 

@@ -3,6 +3,7 @@
 import re
 from functools import partial
 
+import orjson
 from pydantic import Field, field_validator
 from spanhouse_access.roles import Action
 
@@ -53,12 +54,14 @@ async def list_views(views: Documents, context: RequestContext, parameters: NoPa
 
 
 async def save_view(views: Documents, context: RequestContext, parameters: SaveViewParameters) -> SavedView:
+    context.name_target(parameters.body.name)
     document = await views.create(context.reader.tenant, parameters.body.model_dump_json())
     return SavedView(id=document.id, **dict(parameters.body))
 
 
 async def delete_view(views: Documents, context: RequestContext, parameters: IdParameters) -> Deleted:
-    await views.delete(context.reader.tenant, parameters.id)
+    document = await views.delete(context.reader.tenant, parameters.id)
+    context.name_target(orjson.loads(document.content)["name"])
     return Deleted(id=parameters.id)
 
 

@@ -1,10 +1,11 @@
 """The check that every request passes before its handler runs: who sends it, for which tenant, and may they."""
 
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager, contextmanager
 from dataclasses import dataclass, field
 from enum import Enum, auto
 
+from spanhouse_access.audit.records import Outcome
 from spanhouse_access.control import AccessControl
 from spanhouse_access.errors import AccessError, Forbidden, Unauthenticated
 from spanhouse_access.identity import Identity
@@ -15,6 +16,7 @@ from spanhouse_storage.tenant import OWN_TENANT, TENANT_HEADER, tenant_of
 from starlette.requests import Request
 from starlette.types import Scope
 
+from spanhouse_query.filter_error import FilterError
 from spanhouse_query.http_api.problems import Problem, access_problem
 
 CLIENT_CERTIFICATE = "client_certificate"
@@ -62,7 +64,7 @@ class Call:
 
 @dataclass(frozen=True, slots=True)
 class Admission:
-    """A request that is allowed. target: what it concerns, for the audit log."""
+    """A request that is allowed. target, target_names: what it concerns, for the audit log."""
 
     access: AccessControl
     origin: Origin
@@ -70,12 +72,31 @@ class Admission:
     tenant: str
     permission: Permission
     target: str
+    target_names: list[str] = field(default_factory=list)
 
-    async def record(self) -> None:
-        """Record the request in the audit log, before its handler runs. Raises StoreError."""
+    @asynccontextmanager
+    async def recording(self) -> AsyncIterator[None]:
+        """Record the request before the block, and afterwards what that record lacks. Raises StoreError."""
+        number = await self.record()
+        outcome: Outcome = "allowed"
+        try:
+            yield
+        except Exception as error:
+            is_rejected = isinstance(error, AccessError | FilterError) or (
+                isinstance(error, Problem) and error.status < 500
+            )
+            outcome = "rejected" if is_rejected else "failed"
+            raise
+        finally:
+            if number is not None and (self.target_names or outcome != "allowed"):
+                await self.access.directory.audit.amend(number, outcome, ", ".join(self.target_names))
+
+    async def record(self) -> int | None:
+        """Record the request in the audit log, and return the number of a change's record. Raises StoreError."""
         # `Administration` records what admins do, with more details.
         if isinstance(self.permission, Action) and self.permission is not Action.MANAGE_ACCESS:
-            await self.access.authorization.authorize(self.identity, self.permission, self.tenant, self.target)
+            return await self.access.authorization.authorize(self.identity, self.permission, self.tenant, self.target)
+        return None
 
     async def may_still_read(self) -> bool:
         """Check the credentials again. While the store is unavailable, they count as valid."""

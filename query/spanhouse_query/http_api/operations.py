@@ -102,13 +102,13 @@ class Operations:
             admission = await admit(self.access, call, permission)
             trace.get_current_span().set_attribute(TENANT_ATTRIBUTE, admission.tenant)
             arguments = await parse(admission, now)
-            await admission.record()
             queries = TenantQueries(self.store, admission.tenant, self.settings, self.cache)
-            with queries.request_context(now, admission) as context:
-                if isinstance(arguments, RangeParameters) and not arguments.compares:
-                    context.reader.time_range = arguments.range
-                recent_data = await self._store_recent_data(context, set(signals), arguments)
-                return await handler(replace(context, recent_data=recent_data), arguments)
+            async with admission.recording():
+                with queries.request_context(now, admission) as context:
+                    if isinstance(arguments, RangeParameters) and not arguments.compares:
+                        context.reader.time_range = arguments.range
+                    recent_data = await self._store_recent_data(context, set(signals), arguments)
+                    return await handler(replace(context, recent_data=recent_data), arguments)
 
     async def _store_recent_data(self, context: RequestContext, signals: set[str], arguments: object) -> RecentData:
         if not context.may(Action.READ) or context.is_refresh:

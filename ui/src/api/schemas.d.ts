@@ -367,7 +367,7 @@ export type AuditRecord = {
     /** Empty if the action concerns no single tenant. */
     tenant: string;
     target: string;
-    /** allowed or refused. */
+    /** allowed, refused (no permission), rejected (invalid or in conflict) or failed. */
     outcome: string;
     /** How often it happened. Reads have one record for each user, tenant and hour. */
     count: number;
@@ -4808,7 +4808,7 @@ export type TempoInstant = {
 
 export type TempoInstantAnswer = {
     metrics: Inspected;
-    /** PARTIAL if series are left out, or spans have expired. */
+    /** PARTIAL if series are left out, or spans are expired or damaged. */
     status: string | null;
     /** Explanation of a partial answer. */
     message: string | null;
@@ -4838,7 +4838,7 @@ export type TempoSeries = {
 
 export type TempoSeriesAnswer = {
     metrics: Inspected;
-    /** PARTIAL if series are left out, or spans have expired. */
+    /** PARTIAL if series are left out, or spans are expired or damaged. */
     status: string | null;
     /** Explanation of a partial answer. */
     message: string | null;

@@ -76,10 +76,10 @@ function Actor({ actor, method }: AuditRecord) {
 }
 
 function Action({ action, outcome, count }: AuditRecord) {
-  const isRefused = outcome === "refused";
-  const text = `${isRefused ? "refused: " : ""}${action.replaceAll("_", " ")}${count > 1 ? ` (${plural(count, "time")})` : ""}`;
+  const isAllowed = outcome === "allowed";
+  const text = `${isAllowed ? "" : `${outcome}: `}${action.replaceAll("_", " ")}${count > 1 ? ` (${plural(count, "time")})` : ""}`;
   return (
-    <span class={isRefused ? "bad" : ""} title={text}>
+    <span class={isAllowed ? "" : "bad"} title={text}>
       {text}
     </span>
   );
