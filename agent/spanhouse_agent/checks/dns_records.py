@@ -106,7 +106,7 @@ async def _find_servers(attempt: Attempt) -> tuple[list[Address], int]:
     if attempt.check.name_server:
         host, port = parse_endpoint(attempt.check.name_server, _PORT)
         attempt.peer = format_endpoint(host, port)
-        return await attempt.resolver.resolve(host), port
+        return await attempt.resolver.resolve(host, is_name_server=True), port
     try:
         hosts = [str(server) for server in dns.resolver.Resolver(_RESOLV_CONF).nameservers]
     except (dns.exception.DNSException, ValueError):
@@ -115,7 +115,7 @@ async def _find_servers(attempt: Attempt) -> tuple[list[Address], int]:
     addresses = []
     for host in hosts:
         with suppress(Failure):
-            addresses += await attempt.resolver.resolve(host)
+            addresses += await attempt.resolver.resolve(host, is_name_server=True)
     if not addresses:
         raise Failure("not_allowed", f"the name servers of the agent's host ({attempt.peer}) are not in its `targets`")
     return addresses, _PORT

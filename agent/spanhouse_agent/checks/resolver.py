@@ -8,6 +8,7 @@ import socket
 import threading
 from concurrent.futures import Future
 from contextlib import suppress
+from functools import partial
 from ipaddress import ip_address
 
 from spanhouse_agent.checks.failure import Failure
@@ -27,13 +28,14 @@ class Resolver:
         self._targets = targets
         self._lookups: dict[str, Future[list[Address]]] = {}
 
-    async def resolve(self, host: str) -> list[Address]:
+    async def resolve(self, host: str, *, is_name_server: bool = False) -> list[Address]:
         """Return the allowed addresses of a host, in the order in which to try them."""
         if not self._targets.may_resolve(host):
             raise Failure("not_allowed", f"{host} is not in the agent's `targets`")
         literal = parse_address(host)
         addresses = [literal] if literal else await asyncio.wrap_future(self._start_lookup(host))
-        if allowed := [address for address in addresses if self._targets.allows(host, address)]:
+        allows = partial(self._targets.allows, host, is_name_server=is_name_server)
+        if allowed := list(filter(allows, addresses)):
             return allowed
         subject = host if literal else f"{addresses[0]}, the address of {host},"
         raise Failure("not_allowed", f"{subject} is not in the agent's `targets`")

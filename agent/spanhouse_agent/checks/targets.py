@@ -13,8 +13,9 @@ Address: TypeAlias = IPv4Address | IPv6Address
 
 _NAME_PATTERN = re.compile(r"(?=.*[a-z*])[a-z0-9_*-]+(\.[a-z0-9_*-]+)*")
 _DIGITS_AND_STARS = re.compile(r"\d[\d.*]*")
-# Clouds serve credentials at link-local addresses. The last network has this purpose in EC2.
-_LINK_LOCAL = (IPv4Network("169.254.0.0/16"), IPv6Network("fe80::/10"), IPv6Network("fd00:ec2::/32"))
+_AZURE = IPv4Network("168.63.129.16/32")  # also the name server of its machines
+# Clouds serve credentials at link-local addresses, and at those of EC2, Alibaba Cloud and Azure.
+_METADATA = (*map(ip_network, ("169.254.0.0/16", "fe80::/10", "fd00:ec2::/32", "100.100.100.200/32")), _AZURE)
 _NAT64 = IPv6Network("64:ff9b::/96")
 
 
@@ -39,12 +40,13 @@ class Targets:
         """Return whether any address of this host could be allowed."""
         return bool(self._networks) or self.allows_name(host)
 
-    def allows(self, host: str, address: Address) -> bool:
+    def allows(self, host: str, address: Address, *, is_name_server: bool = False) -> bool:
         address = _unwrap(address)
         networks = [network for network in self._networks if address in network]
-        for link_local in _LINK_LOCAL:
-            if address in link_local:  # A wider network such as 0.0.0.0/0 does not count as listing it.
-                return any(network.prefixlen >= link_local.prefixlen for network in networks)
+        for metadata in _METADATA:
+            if address in metadata and not (is_name_server and metadata is _AZURE):
+                # A wider network such as 0.0.0.0/0 does not count as listing it.
+                return any(network.prefixlen >= metadata.prefixlen for network in networks)
         return bool(networks) or self.allows_name(host)
 
     def allows_name(self, host: str) -> bool:

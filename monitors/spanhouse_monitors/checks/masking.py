@@ -28,6 +28,11 @@ _URL_PASSWORD = re.compile(r"^(\w+://(?:[^/?#:]*:)?)([^/?#]+)(?=@)")
 _URL_PARAMETER = re.compile(
     r"([?&][\w.-]{0,64}(?:token|key|secret|pass|pwd|auth|sig)[\w.-]{0,64}=)([^&#]+)", re.IGNORECASE
 )
+# The tokens of webhooks and bots. Words, numbers, hashes and UUIDs lack one of these three kinds of characters.
+_URL_SEGMENT = re.compile(
+    r"(?<!/)(/)(\*\*\*|(?=[\w:-]*[A-Z])(?=[\w:-]*[a-z])(?=[\w:-]*\d)[\w:-]{24,})(?![^/?#])", re.ASCII
+)
+_URL_SECRETS = (_URL_PASSWORD, _URL_PARAMETER, _URL_SEGMENT)
 
 
 class MissingSecret(Exception):
@@ -42,7 +47,9 @@ def mask_url(url: str) -> str:
     def mask(match: re.Match[str]) -> str:
         return match[0] if VALUE_REFERENCE.fullmatch(match[2]) else match[1] + MASK
 
-    return _URL_PARAMETER.sub(mask, _URL_PASSWORD.sub(mask, url))
+    for pattern in _URL_SECRETS:
+        url = pattern.sub(mask, url)
+    return url
 
 
 def mask_secrets(definition: Definition | Step) -> dict[str, Any]:
@@ -102,8 +109,9 @@ class _Restoration:
                 for name, text in keys["headers"].items()
             }
         for key in filter(keys.__contains__, _URL_KEYS):
-            url = self._restore_url(prefix + key, _URL_PASSWORD, keys[key], old.get(key, ""))
-            changes[key] = self._restore_url(prefix + key, _URL_PARAMETER, url, old.get(key, ""))
+            changes[key] = keys[key]
+            for pattern in _URL_SECRETS:
+                changes[key] = self._restore_url(prefix + key, pattern, changes[key], old.get(key, ""))
         return changes
 
     def _restore(self, key: str, text: str, secret: str | None) -> str:

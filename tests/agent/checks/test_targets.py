@@ -22,6 +22,9 @@ from spanhouse_agent.checks.targets import Targets
         ([], "shop.example", "64:ff9b::169.254.7.7", False),
         ([], "shop.example", "fe80::7%1", False),
         ([], "shop.example", "fd00:ec2::7", False),
+        ([], "shop.example", "100.100.100.200", False),
+        (["0.0.0.0/0"], "shop.example", "168.63.129.16", False),
+        (["168.63.129.16"], "shop.example", "168.63.129.16", True),
         (["0.0.0.0/0", "*"], "shop.example", "169.254.7.7", False),
         (["169.254.7.8"], "shop.example", "169.254.7.7", False),
         (["169.254.0.0/16"], "shop.example", "169.254.7.7", True),
@@ -30,6 +33,11 @@ from spanhouse_agent.checks.targets import Targets
 )
 def test_addresses_are_allowed_by_network_or_name(entries, host, address, is_allowed):
     assert Targets(entries).allows(host, ip_address(address)) == is_allowed
+
+
+def test_only_the_metadata_address_of_azure_is_allowed_as_a_name_server():
+    addresses = "168.63.129.16", "100.100.100.200"
+    assert [Targets([]).allows(text, ip_address(text), is_name_server=True) for text in addresses] == [True, False]
 
 
 def test_name_that_cannot_be_allowed_is_not_resolved():

@@ -200,3 +200,13 @@ def test_tenants_have_their_own_checks(api, file_api):
 def test_only_local_requests_change_checks(api):
     for method, path in [("PUT", "a"), ("DELETE", "a"), ("POST", "a/pause"), ("POST", "a/resume")]:
         api.request(method, path, {"ping": "a"}, status=403, forwarded="for=192.0.2.1")
+
+
+@pytest.mark.slow
+def test_token_in_the_path_is_masked_and_kept(api):
+    url = "https://chat.example/hooks/123e4567-e89b-12d3-a456-426614174000/{}?wait=1"
+    masked = api.request("PUT", "a", {"http": url.format("Fy72cVq0Lm4f1c9a7e2b6d8c")})["definition"]
+    assert masked == {"http": url.format("***")}
+    assert "Fy72" not in repr(api.check("a"))
+    api.request("PUT", "a", masked | {"interval": "5s"})
+    assert api.check("a").for_agent()["target"] == url.format("Fy72cVq0Lm4f1c9a7e2b6d8c")
