@@ -34,7 +34,7 @@ class AddedProcessor(ObjectProxy):  # type: ignore[misc]
         vars(span.context)[IS_EXPORTED] = True
         if self._is_of_program(span):
             self.__wrapped__.on_end(span)
-        elif censored_span := _censor_span(self._self_censor.current(), span):
+        elif censored_span := censor_span(self._self_censor.current(), span):
             self.__wrapped__.on_end(censored_span)
 
     def _is_of_program(self, span: ReadableSpan) -> bool:
@@ -58,7 +58,7 @@ class _OpenSpan(ObjectProxy):  # type: ignore[misc]
 
 
 @suppress_errors(default=None)
-def _censor_span(censor: Censor, span: ReadableSpan) -> ReadableSpan:
+def censor_span(censor: Censor, span: ReadableSpan) -> ReadableSpan:
     def attributes(owner: Any) -> dict[str, Any]:
         return censor_attributes(censor, owner.attributes or {})
 

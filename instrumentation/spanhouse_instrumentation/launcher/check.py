@@ -132,7 +132,7 @@ def _describe_destinations(
 def _passes_privacy_rules(signal: Signal, name: str, environment: Mapping[str, str]) -> bool:
     """Return whether an exporter other than OTLP gets its data after the rules. A reader collects metrics itself."""
     if signal != "metrics":
-        return signal == "logs"
+        return True
     exporter = exporter_class(signal, name, environment)
     return isinstance(exporter, type) and not issubclass(exporter, MetricReader)
 

@@ -52,6 +52,7 @@ class SpanhouseConfigurator:
                 set_meter_provider(NoOpMeterProvider())  # it cannot be replaced
             if os.environ.get("SPANHOUSE_OTEL_PROFILE_AFTER", "").strip():
                 warn_once("profiling is off: it does not work with OTEL_CONFIG_FILE")
+            warn_once("the privacy rules, also the default ones, do not apply with OTEL_CONFIG_FILE")
             # The SDK reads the file with the package opentelemetry-configuration.
             from opentelemetry.sdk._configuration import _OTelSDKConfigurator
 

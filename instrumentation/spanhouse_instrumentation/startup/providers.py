@@ -31,6 +31,7 @@ from spanhouse_instrumentation.otel_variables import SIGNALS, Signal
 from spanhouse_instrumentation.own_providers import get_meter, providers
 from spanhouse_instrumentation.privacy.censor import Censor
 from spanhouse_instrumentation.privacy.setup import create_censor
+from spanhouse_instrumentation.privacy.spans import CensoringSpanExporter
 from spanhouse_instrumentation.real_time import patch_freezegun, watch_time_machine
 from spanhouse_instrumentation.sampling.internal_calls import InternalCallSampler
 from spanhouse_instrumentation.sampling.lone_calls import LoneCallSampler
@@ -101,7 +102,7 @@ def _install_tracer_provider(
     processors = [
         create_span_processor(settings, environment, censor)
         if name == OTLP
-        else BatchSpanProcessor(exporter_class("traces", name, environment)())
+        else BatchSpanProcessor(CensoringSpanExporter(exporter_class("traces", name, environment)(), censor))
         for name in exporter_names("traces", environment)
     ]
     call_sampler = LoneCallSampler(processors, is_inherited)

@@ -1,5 +1,7 @@
 """All names of the OTLP exporter mean the same."""
 
+import sys
+
 import pytest
 from spanhouse_instrumentation.otel_variables import SIGNALS
 from spanhouse_instrumentation.own_environment import own_environment
@@ -53,8 +55,20 @@ def test_check_names_the_exporters_that_bypass_the_privacy_rules(tmp_path):
     process = run(["--check"], tmp_path, environment(PYTHONPATH=str(tmp_path), **exporters))
 
     assert process.stdout.splitlines()[-4:] == [
-        "Traces   go to the exporter console, without the privacy rules",
+        "Traces   go to the exporter console",
         "Metrics  go to the exporter console",
         "Metrics  go to the exporter pull, without the privacy rules",
         "Logs     go to the exporter console",
     ]
+
+
+@pytest.mark.slow
+def test_other_exporter_gets_spans_after_the_privacy_rules(tmp_path):
+    (tmp_path / "app.py").write_text("import sqlite3\nsqlite3.connect(':memory:').execute(\"SELECT a, 'Ada'\")")
+    variables = environment(OTEL_TRACES_EXPORTER="console", OTEL_METRICS_EXPORTER="none", OTEL_LOGS_EXPORTER="none")
+
+    process = run([sys.executable, "app.py"], tmp_path, variables)
+
+    assert '"db.query.text": "SELECT a, ?"' in process.stdout
+    assert "exception.stacktrace" in process.stdout
+    assert "Ada" not in process.stdout

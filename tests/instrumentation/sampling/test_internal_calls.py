@@ -38,7 +38,7 @@ def test_sqlalchemy_query_has_one_span(disabled, tmp_path):
         process = run(["python", "-c", QUERIES], tmp_path, variables)
 
     assert process.returncode == 0, process.stderr
-    queries = [span for span in sink.spans if span.attributes.get("db.query.text") == "select 1"]
+    queries = [span for span in sink.spans if span.attributes.get("db.query.text") == "select ?"]
     assert len(queries) == 6
     if disabled != "sqlalchemy":
         assert Counter(span.span.kind for span in sink.spans if span.span.name != "connect")[Span.SPAN_KIND_CLIENT] == 6
