@@ -29,9 +29,9 @@ class CheckReadiness(NamedTuple):
 
 
 class _DryResolver(Resolver):
-    async def resolve(self, host: str) -> list[Address]:
+    async def resolve(self, host: str, *, is_name_server: bool = False) -> list[Address]:
         if parse_address(host) or not self._targets.allows_name(host):  # otherwise a lookup would decide nothing
-            await super().resolve(host)
+            await super().resolve(host, is_name_server=is_name_server)
         raise ConnectionAbortedError("a dry run makes no connection")
 
 
