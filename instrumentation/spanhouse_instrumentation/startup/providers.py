@@ -13,6 +13,7 @@ from opentelemetry.sdk.trace import SpanProcessor, TracerProvider
 from opentelemetry.sdk.trace.export import BatchSpanProcessor
 
 from spanhouse_instrumentation.clients.baggage import baggage_policy
+from spanhouse_instrumentation.coexistence.censoring_exporter import CensoringSpanExporter
 from spanhouse_instrumentation.coexistence.exporters import watch_exporters
 from spanhouse_instrumentation.coexistence.traces import use_tracer_provider
 from spanhouse_instrumentation.concurrency.inherited_trace import is_inherited
@@ -31,7 +32,6 @@ from spanhouse_instrumentation.otel_variables import SIGNALS, Signal
 from spanhouse_instrumentation.own_providers import get_meter, providers
 from spanhouse_instrumentation.privacy.censor import Censor
 from spanhouse_instrumentation.privacy.setup import create_censor
-from spanhouse_instrumentation.privacy.spans import CensoringSpanExporter
 from spanhouse_instrumentation.real_time import patch_freezegun, watch_time_machine
 from spanhouse_instrumentation.sampling.internal_calls import InternalCallSampler
 from spanhouse_instrumentation.sampling.lone_calls import LoneCallSampler
