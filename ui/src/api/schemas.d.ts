@@ -1715,6 +1715,11 @@ export type FileTraceSummary = {
     errors: number;
 };
 
+export type FilterCapabilities = {
+    levels: string[];
+    operators: string[];
+};
+
 export type FilterHint = {
     /** reading: which of two meanings a part has. unknown_attribute: why the result is empty. */
     type: "reading" | "unknown_attribute";
@@ -4042,6 +4047,8 @@ export type SavedViews = {
 export type SearchCapabilities = {
     withoutServiceName: true;
     sameSpanConjunction: true;
+    spanSearch: true;
+    filter: FilterCapabilities;
 };
 
 export type Season = {
@@ -4680,7 +4687,7 @@ export type StoreStatus = {
     problem: string | null;
     /** Null without any, and for clients that get no totals. */
     damaged_parts: DamagedPart[] | null;
-    /** Sentences about the version of ClickHouse, each with its remedy. Null without any, and for clients that get no totals. */
+    /** Sentences about the version of ClickHouse and about restored data, each with its remedy. Null without any, and for clients that get no totals. */
     warnings: string[] | null;
     /** While `spanhouse promote` copies the history: the time from which it is complete, nanoseconds since 1970. Otherwise null. */
     history_since: string | null;
