@@ -155,11 +155,13 @@ def check_logs(body: bytes, too_old_start: int, too_old_end: int) -> ItemCounts:
     The verdict is 1 for a record between the two unix nanoseconds, and 2 for one without a time.
     """
 
-def convert_logs(segment: bytes, shards: int = 1) -> list[list[tuple[str, bytes]]]:
+def convert_logs(segment: bytes, shards: int = 1, retention: int | None = None) -> list[list[tuple[str, bytes]]]:
     """Return for each shard the tables and blocks of a WAL segment, in the order in which they must be inserted.
 
     A record belongs to the shard of its trace, or without one to `jumpConsistentHash(unix seconds, shards)`. Raises
     MemoryError as `convert_traces` does.
+
+    retention: in seconds. Records that are older than this and than 30 days get the time of their arrival.
     """
 
 _Step = tuple[str, int, int, bool]

@@ -17,6 +17,7 @@ from spanhouse_access.senders import Senders
 from spanhouse_runtime.background import start_task, stop_tasks
 from spanhouse_runtime.units import DAY_S
 from spanhouse_storage import DataDirectory, Store
+from spanhouse_storage.engine import interface
 from spanhouse_storage.tenant import OWN_TENANT
 from starlette.applications import Starlette
 
@@ -90,7 +91,10 @@ class Collector:
     ) -> None:
         self._config = config
         self._store = store
-        store.span_retention = config.rollup.retention.spans
+        store.retentions = {
+            interface.TRACES: config.rollup.retention.spans,
+            interface.LOGS: config.rollup.retention.logs,
+        }
         self._metrics = CollectorMetrics(registry)
         self._capacity = LogCapacity(data.log, config, store.spare_space)
         insert_limiter = self._insert_limiter = CapacityLimiter(1)

@@ -78,7 +78,7 @@ class Store:
     queries: pool that runs the queries of users for asynchronous code. All other methods block.
     shards: those that receive data; a single server is one. is_embedded: whether no other process can use the store.
     inserter: unique id of this object.
-    span_retention: seconds for which inserts expect spans to stay. The collector sets it.
+    retentions: seconds for which inserts expect spans and log records to stay. The collector sets them.
     spare_space: for writes that must work on a full disk; None on a server.
     expiry_hold: whether the clock allows deleting data by its age; None on a server.
     history_since: while `spanhouse promote` copies the history, the unix seconds from which it is complete; else 0.
@@ -96,7 +96,7 @@ class Store:
         self._is_closed = False
         self.secret_keys = config.secret_keys
         self.span_overrides = config.span_overrides
-        self.span_retention = 0
+        self.retentions: dict[Signal, int] = {}
         self.history_since = 0
         self.deletions = 0
         self.telemetry_gate, self._gate, self._write_gate = Gate(), Gate(), Gate()
@@ -203,7 +203,7 @@ class Store:
 
     def convert(self, segment: Path, signal: Signal, shards: int) -> list[native.Blocks]:
         """Return the blocks of a file of received OTLP data for each shard. See `insert_segment`."""
-        return native.convert(signal, segment.read_bytes(), shards, self.span_overrides, self.span_retention)
+        return native.convert(signal, segment.read_bytes(), shards, self.span_overrides, self.retentions.get(signal))
 
     def insert_metrics(self, tenant: str, request: bytes) -> None:
         """Insert an OTLP request with metrics that Spanhouse computed, in the same way as received ones.

@@ -192,9 +192,14 @@ fn check_logs(py: Python, body: &[u8], too_old_start: u64, too_old_end: u64) -> 
 }
 
 #[pyfunction]
-#[pyo3(signature = (segment, shards = NonZeroU32::MIN))]
-fn convert_logs<'py>(py: Python<'py>, segment: &[u8], shards: NonZeroU32) -> PyResult<Shards<'py>> {
-    let shards = py.detach(|| run(|| logs::convert(segment, shards.get())))?;
+#[pyo3(signature = (segment, shards = NonZeroU32::MIN, retention = None))]
+fn convert_logs<'py>(
+    py: Python<'py>,
+    segment: &[u8],
+    shards: NonZeroU32,
+    retention: Option<u32>,
+) -> PyResult<Shards<'py>> {
+    let shards = py.detach(|| run(|| logs::convert(segment, shards.get(), retention)))?;
     shards.into_iter().map(|blocks| encode_blocks(py, blocks)).collect()
 }
 

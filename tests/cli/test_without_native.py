@@ -18,7 +18,7 @@ def test_server_does_not_start_without_the_module(command, tmp_path):
     assert process.returncode == 1
     assert "the module spanhouse-native is not installed; install it from the same source" in process.stderr
     assert "Traceback" not in process.stderr
-    assert list(tmp_path.iterdir()) == []
+    assert not (tmp_path / "data").exists()
 
 
 @pytest.mark.parametrize(

@@ -52,7 +52,7 @@ async def test_new_segment_ends_the_pause_before_a_retry(start, data, inserts, m
     assert inserts[0] == LARGE_TOKEN
 
 
-async def test_rewritten_segment_that_exceeds_the_limit_waits_too(start, monkeypatch):
+async def test_rewritten_segment_that_exceeds_the_limit_waits_too(start, data, monkeypatch):
     was_attempted = threading.Event()
 
     def fail_rewritten_segment(_, token):
@@ -62,8 +62,8 @@ async def test_rewritten_segment_that_exceeds_the_limit_waits_too(start, monkeyp
 
     record_inserts(monkeypatch, fail_rewritten_segment)
     not_canonical = b"\x08\x00\x13\x14" + request_body()  # a wrong wire type, and a group
+    write_segment(data, segment([not_canonical]), LARGE_TOKEN)  # an earlier release has accepted it as it is
     async with start(segment_age=0.1) as running:
-        assert (await running.post(not_canonical)).status_code == 200
         assert await to_thread.run_sync(was_attempted.wait, MAX_SECONDS)
         assert (await running.post(request_body())).status_code == 200
         await running.wait_for_spans(1)

@@ -38,7 +38,7 @@ def test_make_demo_shows_the_shop_in_the_web_ui(new_reader, url, browser):
     shutil.copy(ROOT / "Makefile", new_reader.directory)
     shutil.copytree(ROOT / "tools/make", new_reader.directory / "tools/make")
     # Use the programs of this environment, and install nothing.
-    new_reader.replacements["make "] = f"make BIN={PROGRAMS} --assume-old=install-demo "
+    new_reader.replacements["make "] = f"make BIN={PROGRAMS} --assume-old=install "
     output = new_reader.start(Guide("docs/guides/web-ui.md").blocks[0])
     new_reader.wait_for(lambda: "The shop is open" in output.read_text())
     new_reader.wait_for(lambda: Spanhouse(url).traces(service="storefront"))

@@ -5,7 +5,9 @@ import re
 _OBJECTS = """
 SELECT concat(if(database = currentDatabase(), '', 'shard.'), name) AS object, engine, partition_key, sorting_key,
     primary_key, as_select, extract(engine_full, ' SETTINGS (.*)') AS settings,
-    extract(create_table_query, ', (INDEX .*?)(, CONSTRAINT .*)?\\) ENGINE') AS indexes
+    extract(
+        replaceRegexpOne(create_table_query, ', CONSTRAINT .*?(, PROJECTION|\\) ENGINE)', '\\\\1'),
+        ', ((?:INDEX|PROJECTION) .*?)\\) ENGINE') AS indexes
 FROM system.tables WHERE database IN (currentDatabase(), {shard_database:String})
 """
 _COLUMNS = """

@@ -79,6 +79,11 @@ def test_migration_needs_room_for_two_days(tmp_path, last_release, mount):
     mount(disk, "size=300m")
     with earlier_server(disk, last_release) as server, server.open() as store:
         use_former_key(store)
+        # Otherwise the migration would wait eight minutes until the server removes the parts that it has replaced.
+        store.command(
+            "ALTER TABLE spans_v2 MODIFY SETTING old_parts_lifetime = 0, cleanup_delay_period = 1, "
+            "max_cleanup_delay_period = 1, cleanup_delay_period_random_add = 0"
+        )
         insert_spans(store, 12_000, days=6, size=8000)
         with (disk / "other").open("wb") as other:
             os.posix_fallocate(other.fileno(), 0, shutil.disk_usage(disk).free - 15 * MIB)

@@ -73,7 +73,7 @@ def test_missing_database_is_only_created_on_request(protected_url):
         with pytest.raises(SchemaError, match=r"has no database 'test_.*run `spanhouse migrate`"):
             open_store(store_config)
     with closing(open_store(store_config, create_database=True)) as store:
-        assert migrate(store)
+        assert migrate(store) == 0
     with closing(open_store(store_config)) as store:
         assert store.rows("SELECT count() AS n FROM all_spans") == [{"n": 0}]
 

@@ -1,13 +1,15 @@
 """Old data is stored at its time, refused or archived, and never counts as new."""
 
 import time
+from types import SimpleNamespace
 
 import pytest
 from spanhouse_collector.signals import LOGS, TRACES
 from spanhouse_runtime.units import DAY_NS
 
+from tests.collector.traces import write_segment
 from tests.support.command import http_request, running_server
-from tests.support.logs import logs_request, record
+from tests.support.logs import logs_request, logs_segment, record
 from tests.support.polling import eventually
 from tests.support.spans import CLIENT, SERVER, request, span
 
@@ -97,3 +99,23 @@ def test_old_log_record_is_refused_and_one_of_a_reset_clock_is_not(server):
     assert send(server, LOGS, export, "logs").rejected_log_records == 1
     logs = eventually(lambda: server.get_json("/api/v1/logs", "logs", to="now+1m")["logs"])
     assert [log["body"] for log in logs] == ["reset"]
+
+
+def test_old_record_that_an_earlier_release_has_acknowledged_is_stored_at_its_arrival(tmp_path):
+    sent_time = days_ago(40)
+    content = logs_segment([logs_request({"shop": [record("late", at=sent_time)]})])
+    write_segment(SimpleNamespace(log=tmp_path / "log"), content, signal="logs")
+    with running_server("up", tmp_path) as server:
+        (stored,) = eventually(lambda: server.get_json("/api/v1/logs")["logs"])
+
+    assert (stored["body"], int(stored["reported_time"])) == ("late", sent_time)
+
+
+def test_old_span_with_invalid_ids_is_only_rejected(server):
+    invalid = span(start=days_ago(900))
+    invalid.trace_id = b""
+
+    answer = send(server, TRACES, request({"shop": [invalid]}), "invalid")
+
+    assert answer.rejected_spans == 1
+    assert "archived" not in answer.error_message

@@ -28,10 +28,12 @@ _NAME = f"{_PASSWORD}|{_KEY}|token|secret|authorization|cookies?|credentials?|jw
 # These mean a credential only in the query of a URL.
 _PARAMETER = "key|code|sig|signature|session|sessionid|sid|ticket|otp|appid|samlresponse"
 _VENDOR = r"gh[opsur]_|github_pat_|glpat-|xox[abeprs]-|[rs]k_live_|sk_test_|sk-"
+_WEBHOOK = r"slack\.com/services/\w+/\w+/|\.com/api/webhooks/\d+/|telegram\.org/bot\d+:"
 
 KEYWORDS = [
     "token|secret|pass|pwd|cookie|auth|credential|jwt|bearer|basic|eyj|identified|sessid|spanhouse_|thin:"
     "|key|code=|sig=|signature|session=|sessionid|sid=|ticket=|otp=|appid=|samlresponse"
+    r"|slack\.com/|/webhooks/|telegram\.org/"
     rf"|@tcp|@unix|:\\/|:\\\\|\\u00[34]|{_VENDOR}",
     r"://[^\s@]*@",  # by itself, because the search is much faster for plain texts
 ]
@@ -46,6 +48,7 @@ SUSPECT = "|".join(
         rf"(?:[?&#;]|-|\\u0026|, |(?s:query\x12.{{3,8}}))(?:{_PARAMETER})=[^\s&]{{{_MIN_TOKEN_LENGTH}}}",
         r":\\*/\\*/[^\s@]*@|@(?:tcp|unix)\(|:thin:|\\u00(?:3d|40)",
         rf"(?:bearer|basic)(?:\s|\\[nt])+[\w.~+/=-]{{8}}|eyj[\w-]{{8,}}\.|(?:{_VENDOR}|spanhouse_)[\w-]{{20}}",
+        _WEBHOOK,
         r"(?:password|identified(?: with \w+)? by) '|signature',|private key-",
         r"""(?s:^.{0,8}|\x12.{2,7}|["\n]|\\n|\d )auth [^\s"]+(?: [^\s"]+)?(?:$|["\\\r\n\x12])""",
     )
@@ -53,9 +56,12 @@ SUSPECT = "|".join(
 
 # Flags, counts, states, what another program has masked, and the message of a form about its field.
 _NO_VALUE = re.compile(
-    r"\W*(?:|true|false|yes|no|on|off|null|nil|none|undefined|unknown|empty|missing|(?:not |un)?set|required|invalid"
+    r"""[\s*•#?.…"'()<>\[\]{}_-]*"""
+    r"|\W*(?:true|false|yes|no|on|off|null|nil|none|undefined|unknown|empty|missing|(?:not |un)?set|required|invalid"
     r"|expired|ok|(?:en|dis)abled|redacted|filtered|hidden|masked|scrubbed|token|x{3,}|\d{1,3}|\d+\.\d+(?:m?s)?)\W*"
-    r"|(?:\[token\]|\*\*\*)~[0-9a-f]{16}|.{0,64}\b(?:must|should|cannot|can't|is|does not|too) .{0,128}",
+    r"|(?:\[token\]|\*\*\*)~[0-9a-f]{16}"
+    r"|\W{0,8}(?:(?:this|the|your) [\w ]{0,32} |[\w ]{0,32}(?:password|token|secret|key)s?:? )?"
+    r"(?:must|should|cannot|can't|is|does not|too) .{0,128}",
     re.IGNORECASE,
 )
 _RUN = re.compile(r"[A-Za-z0-9]{6,}")
@@ -66,10 +72,16 @@ _URL_PASSWORD = re.compile(
     r'(?:(?<=://)[^/\s:"\[]{0,256}:(?!\d*/|\d+[?#,;&])|:thin:\w{1,64}/)'  # not a port
     r'(?P<value>[^\s"@]{0,256}(?:@[^\s"@/?,;]{0,64}){0,8})(?=@(?!sha256:))'
 )
+# In these URLs, a password can look like a port and a path. After a port, an @ can only be in a parameter.
+_SERVER_PASSWORD = re.compile(
+    r'\b(?:postgres|mysql|mariadb|mongodb|redis|amqp|mssql|oracle|clickhouse|nats|smtp)[\w+]{0,16}://[^/\s:"\[@]{0,256}:'
+    r'(?!\d+[/?,;][^\s"@]{0,256}=[^=@])(?P<value>[^\s"@]{1,256})(?=@)'
+)
 _DSN_PASSWORD = re.compile(r'(?<![\w.-])[\w.-]{1,64}:(?P<value>[^\s:"]{1,256})(?=@(?:tcp|unix)\()')
 # Each pattern with a text that all its matches contain, because the searches are slow.
 _UNNAMED_TOKENS = (
     ("@", re.compile(r"://(?P<value>[\w-]{20,256})(?=(?::|:x-oauth-basic)?@)")),  # in place of a user
+    ("/", re.compile(rf"(?:{_WEBHOOK})(?P<value>[\w-]{{16,}})")),
     ("=", re.compile(rf"(?:[?&#;]|x-amz-|x-goog-|, (?=signature))(?:{_PARAMETER})={_VALUE}", re.IGNORECASE)),
     ("", re.compile(rf"\b(?P<value>(?:{_VENDOR})[\w-]{{20,}}|spanhouse_(?:agent_)?[\w-]{{43}}(?![\w-]))")),
 )
@@ -142,7 +154,9 @@ def _mask_text(text: str, is_exempt: Exemption) -> str:
         if marker in text:
             text = pattern.sub(lambda match: _replace(match) if _is_token(match["value"]) else match[0], text)
     if "@" in text:
-        text = _DSN_PASSWORD.sub(_mask_password, _URL_PASSWORD.sub(_mask_password, text))
+        text = _SERVER_PASSWORD.sub(_mask_password, text)
+        text = _URL_PASSWORD.sub(lambda match: match[0] if _is_path(match["value"]) else _mask_password(match), text)
+        text = _DSN_PASSWORD.sub(_mask_password, text)
     return _mask_pairs(_mask_after_names(text), is_exempt)
 
 
@@ -159,13 +173,16 @@ def _is_bearer_token(value: str) -> bool:
     return _is_more_than_words(value) and not value.startswith(("error_description=", "authorization_uri="))
 
 
+def _is_path(value: str) -> bool:
+    return "/" in value and value.islower() and not _is_random(value)
+
+
 def _mask_password(match: re.Match[str]) -> str:
     value = match["value"]
-    is_path = "/" in value and value.islower() and not _is_random(value)
     is_masked = (
         value in ("", "[password]", "<password>", "x-oauth-basic") or set(value) == {"x"} or is_placeholder(value, 0, 0)
     )
-    return match[0] if is_path or is_masked else _replace(match, "[password]")
+    return match[0] if is_masked else _replace(match, "[password]")
 
 
 def _mask_after_names(text: str) -> str:

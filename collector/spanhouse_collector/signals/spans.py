@@ -20,7 +20,10 @@ def _check(body: bytes, arrival: Arrival) -> TraceCounts:
 
 def _count_archived(body: bytes, counts: TraceCounts, arrival: Arrival) -> int:
     end = min(arrival.time - MAX_DELAY, arrival.retention_start)
-    return check_traces(body, EARLIEST_TIME, end).too_old if counts.earliest < end else 0
+    if counts.earliest >= end:
+        return 0
+    old = check_traces(body, EARLIEST_TIME, end)  # counts an old span as such, even if its ids are invalid
+    return old.too_old + old.invalid_ids - check_traces(body, 0, 0).invalid_ids
 
 
 def _conclude(body: bytes, counts: TraceCounts, arrival: Arrival) -> ValidationResult:

@@ -24,7 +24,11 @@ from spanhouse_storage.store import Store, open_store
 from spanhouse_storage.tables import Period
 
 _TTL_CLAUSE = re.compile(rb"^TTL (.*)\n", re.MULTILINE)
-_UNPINNED_MARKS = "important_traces WHERE reason != 'pinned'"
+_UNPINNED_ROWS = {
+    "important_traces": "important_traces WHERE reason != 'pinned'",
+    # Archived spans have no marks.
+    "important_spans": "important_spans WHERE trace_id NOT IN (SELECT trace_id FROM important_traces)",
+}
 _WITH_ROWS = "SELECT DISTINCT table FROM system.parts WHERE database = currentDatabase() AND active AND rows > 0"
 
 
@@ -78,7 +82,7 @@ def find_oldest_rows(store: Store) -> dict[Period, int]:
     times: dict[Period, int] = {}
     for table in _expiring_tables(store):
         ttl = ALL_TTLS[table]
-        rows = _UNPINNED_MARKS if table == "important_traces" else table
+        rows = _UNPINNED_ROWS.get(table, table)
         if ttl.is_pinned and rows == table:  # the marks stand for the copies of traces
             continue
         for row in store.rows(f"SELECT toUInt32(min({ttl.time})) AS time FROM {rows} HAVING count() > 0"):  # noqa: S608

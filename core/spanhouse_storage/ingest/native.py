@@ -48,10 +48,11 @@ def convert(
     segment: bytes,
     shards: int = 1,
     overrides: SpanOverrides = NO_OVERRIDES,
-    span_retention: int = 0,
+    retention: int | None = None,
 ) -> list[Blocks]:
-    """Return the blocks of a WAL segment for each shard. span_retention: seconds. Raises DataRefused."""
-    arguments = (shards, _name_budgets(), *overrides, span_retention) if signal is TRACES else (shards,)
+    """Return the blocks of a WAL segment for each shard. retention: seconds. Raises DataRefused."""
+    options = (_name_budgets(), *overrides) if signal is TRACES else ()
+    arguments = (shards, *options) if retention is None else (shards, *options, retention)
     try:
         blocks: list[Blocks] = getattr(spanhouse_native, f"convert_{signal.name}")(segment, *arguments)
     except (ValueError, MemoryError, RuntimeError) as error:

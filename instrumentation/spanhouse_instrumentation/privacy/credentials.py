@@ -26,7 +26,9 @@ _SECRET_IN_URL = re.compile(
     rf"|/bot(?=\d+(?::|%3A))|://(?=[\w.~%-]{{20,200}}@)){_RANDOM}",
     re.ASCII,
 )
-_USER_AND_PASSWORD = re.compile(r"""(?<=://)[^/\s:"]{0,256}:[^/\s"]{1,256}@""")
+_USER_AND_PASSWORD = re.compile(
+    r'(?<=://)(?:[^/\s:"?#]{0,256}:(?!\d+[?#])[^/\s"]{1,256}|[^/\s:"?#@]{0,256}:(?!\d*[/?#])[^\s"@]{1,256})@'  # no port
+)
 _NO_WORD = re.compile(r"[0-9_+=]|.[A-Z]")
 # Each text with a credential matches this in lower case, and most others do not.
 _MARKER = re.compile(
@@ -60,9 +62,9 @@ def _mask_credentials(text: str) -> str:
 
 
 def _mask_values(text: str) -> str:
+    text = replace_tokens(text, UNPAIRED_SECRETS, lambda word: bool(_NO_WORD.search(word)))
     text = _SECRET_IN_URL.sub(r"\1REDACTED", mask_query_secrets(text))
-    text = _USER_AND_PASSWORD.sub("REDACTED:REDACTED@", text)
-    return replace_tokens(text, UNPAIRED_SECRETS, lambda word: bool(_NO_WORD.search(word)))
+    return _USER_AND_PASSWORD.sub("REDACTED:REDACTED@", text)
 
 
 def _find_change(name: str) -> tuple[Change, bool] | None:

@@ -29,6 +29,10 @@ _SECRET_OPTION = re.compile(
     rf"""(?<![\w-])--(?!no-)[\w-]{{0,30}}{_KEYWORD}(?: ['"]?|['"], ?['"])(?!-|(?:is|or|and|option|flag) ){_VALUE}""",
     re.IGNORECASE | re.ASCII,
 )
+# In a connection string, a value ends at the next semicolon.
+_SPACED_PASSWORD = re.compile(
+    r"""; ?(?:password|pwd)=(?P<value>[^\s;"'=]{1,128} [^\n;"=]{1,128})(?=;)""", re.IGNORECASE
+)
 _SQL_PASSWORD = re.compile(
     r"(?:password(?: =)?|identified(?: with \w+)? by) '(?P<value>(?:[^'\"\n]|'')+)", re.IGNORECASE | re.ASCII
 )
@@ -51,6 +55,7 @@ _REDIS_AUTH = re.compile(
 )
 # Each pattern with a text that all its matches contain, in lower case.
 UNPAIRED_SECRETS = (
+    (";", _SPACED_PASSWORD),
     ("--", _SECRET_OPTION),
     (" '", _SQL_PASSWORD),
     ("')", _SECRET_TUPLE),

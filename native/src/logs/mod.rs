@@ -22,13 +22,13 @@ pub use text::compile;
 
 use crate::block::Block;
 use crate::error::{Error, Result};
-use crate::frames::read_frames;
+use crate::frames::{DAY, SECOND, read_frames};
 use crate::repetition::{max_repeated_bytes, require_few_repetitions};
 use crate::resources::{read_resources, resources_block};
 use crate::scopes::{read_scopes, repeated_bytes};
 
 /// Returns the blocks for each shard, in the order in which they must be inserted.
-pub fn convert(segment: &[u8], shards: u32) -> Result<Vec<Vec<Block>>> {
+pub fn convert(segment: &[u8], shards: u32, retention: Option<u32>) -> Result<Vec<Vec<Block>>> {
     let frames = read_frames(segment)?;
     let resources = read_resources(&frames)?;
     let scopes = read_scopes(&resources)?;
@@ -44,6 +44,11 @@ pub fn convert(segment: &[u8], shards: u32) -> Result<Vec<Vec<Block>>> {
                 record => record?,
             });
         }
+    }
+    // The receiver refuses such records. Releases up to 0.6.0 have acknowledged them, so the TTL must not delete them.
+    if let Some(seconds) = retention {
+        let max_age = (i64::from(seconds) * SECOND).max(30 * DAY);
+        records.iter_mut().for_each(|record| record.limit_age(max_age));
     }
     let arrived = frames.first().map_or(0, |frame| frame.received_at);
     let blocks_of = |shard| {

@@ -170,6 +170,15 @@ impl<'a> Record<'a> {
         })
     }
 
+    /// Gives a record the time of its arrival if it is older than some nanoseconds.
+    pub fn limit_age(&mut self, max_age: i64) {
+        let arrival = self.scope.resource.frame.received_at;
+        if arrival - self.ts > max_age {
+            (self.ts, self.clock_offset) = (arrival, self.ts - arrival);
+            self.marks |= marks::IMPLAUSIBLE_TIME;
+        }
+    }
+
     /// Returns whether more was sent than is stored.
     pub fn is_truncated(&self) -> bool {
         self.marks & marks::TRUNCATED != 0

@@ -78,8 +78,7 @@ class LogRecord(Answer):
     id: str = Field(description="Sorted as text, ids are in the order of time, and then of sending.")
     time: str = Field(description="Nanoseconds since 1970.")
     reported_time: str | None = Field(
-        description="The record's own time, if that was over 30 days before or an hour after its arrival. `time` is "
-        "then the arrival."
+        description="The record's own time, if that comes from a wrong clock. `time` is then the arrival."
     )
     service: str
     severity: Severity

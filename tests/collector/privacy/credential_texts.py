@@ -16,10 +16,12 @@ WITH_CREDENTIAL = [
     *["SET password = '§' WHERE id = 1", "CREATE USER al IDENTIFIED BY '§'", "AUTH §", "HELLO 3 AUTH §"],
     *["invalid token §, try again", "the password is §.", "password: §", "API key: §", 'msg="login with token=§" a=1'],
     *["cannot use ghp_§", "Incorrect key provided: sk-proj-§.", "jwt eyJhbGciOiJIUzI1NiJ9.§.c2ln has expired"],
+    *["https://hooks.slack.com/services/T000/B000/§", "POST https://api.telegram.org/bot123:§/sendMessage"],
 ]
 HARMLESS = [
     *["user_id=4711 al@shop.example 203.0.113.9 4111 1111 1111 1111", "trace_id=4bf92f3577b34da6a3ce929d0e0e4736"],
     *["postgres://al@db.example.com/a", "http://shop:8080?to=al@shop.example", "http://shop:8080/@al", "a://b:***@c"],
+    *["postgres://db:5432/shop?user=al@shop", "mongodb://a:27017,b:27017/shop?appName=cart@eu"],
     *["docker://nginx:1.25@sha256:4bf92f3577b34da6", "ssh://git@git.example:shop/cart@v1", "file://C:/al@home"],
     *["/a?key=color&code=SUMMER2026&sort_key=name&ticket=SHOP-4711", "/a?page_token=CiAKGjBpNDd2Nmp2Zml2&token=ETH"],
     *["cache_key=4bf92f3577b34da6a3ce929d0e0e4736", "password_hash=4bf92f3577b34da6", "GET /plans/basic HTTP/1.1"],

@@ -170,3 +170,14 @@ def test_long_texts_are_searched_in_linear_time(mask, unit):
     # Quadratic time would exceed the timeout of the test.
     text = "a://b:winter@c password=" + unit * (300_000 // len(unit)) + "0a " + unit * (300_000 // len(unit))
     assert rewrite_body(mask, text).startswith("a://b:[password]@c")
+
+
+@pytest.mark.parametrize("password", ["Correct horse is my staple", "it is secret99", "!!!###"])
+def test_password_may_resemble_a_message_or_a_mask(mask, password):
+    assert rewrite_attributes(mask, {"password": password}) == {"password": "[token]"}
+    assert rewrite_body(mask, f"Uid=al;Password={password};A=b") == "Uid=al;Password=[token];A=b"
+
+
+@pytest.mark.parametrize("password", ["s3/winter", "123/Winter", "12345?x"])
+def test_password_of_a_database_may_resemble_a_port_or_a_path(mask, password):
+    assert rewrite_body(mask, f"postgres://al:{password}@db/shop") == "postgres://al:[password]@db/shop"

@@ -121,6 +121,8 @@ def test_attribute_with_the_name_of_a_secret_is_masked(key):
         "/accounts/reset/confirmation-was-sent",
         "GET /reset/<uidb64>/<token>/",
         "https://REDACTED:REDACTED@shop.example/",
+        "http://shop.example?at=12:30&to=al@shop.example",
+        "postgres://db:5432/shop?user=al@shop",
         'File "a.py", line 7, in f\n    login(password=settings.password)',
         "invalid literal for int() with base 10: 'x'",
     ],
@@ -159,3 +161,8 @@ def test_time_is_linear_in_the_length(key, part):
         return time.thread_time() - start
 
     assert measure(20_000) < 30 * measure(2_000) + 0.02
+
+
+@pytest.mark.parametrize("text", ["postgres://al:s3/winter@db/shop", "Uid=al;Password=cold winter;Database=shop"])
+def test_password_with_a_slash_or_a_space_is_masked_completely(text):
+    assert "winter" not in censor.text(text)

@@ -8,11 +8,12 @@ from contextlib import closing
 
 import pytest
 from spanhouse_server.maintenance.verification import VerificationRequest, verify
-from spanhouse_storage import DataDirectory, EmbeddedConfig, StoreConfig, StoreError, migrate, open_store
+from spanhouse_storage import DataDirectory, EmbeddedConfig, StoreConfig, StoreError, check_schema, migrate, open_store
 from spanhouse_storage.damage.links import restore_links
 from spanhouse_storage.damage.parts import Damage, Part
 from spanhouse_storage.damage.table_files import repair_definitions
 from spanhouse_storage.errors import AccessDamaged
+from spanhouse_storage.versions import SCHEMA_VERSION
 
 from tests.support.command import invoke_command
 from tests.support.damage import WAYS, active_parts, damage, largest_file, table_directory
@@ -305,8 +306,10 @@ def test_migrations_after_a_lost_record_run_again(engine):
     with open_engine(engine) as store:
         views = "SELECT name, as_select, sorting_key FROM system.tables WHERE database = currentDatabase() ORDER BY 1"
         before = store.rows(views)
-        store.command("DELETE FROM schema_migrations WHERE version = 19")
-        assert [migration.version for migration in migrate(store)][:2] == [19, 20]
+        store.command("TRUNCATE TABLE schema_migrations")
+        migrate(store)
+        assert store.rows(COUNT) == [{"count": 35}]
+        check_schema(store)
         assert store.rows(views) == before
 
 
@@ -322,7 +325,7 @@ def test_copy_without_links_opens_completely_and_keeps_no_second_copy(original, 
     copy(original, tmp_path / "engine")
 
     with open_engine(tmp_path / "engine") as store:
-        assert (store.rows(COUNT), migrate(store), summarize(store)) == ([{"count": 35}], [], [])
+        assert (store.rows(COUNT), migrate(store), summarize(store)) == ([{"count": 35}], SCHEMA_VERSION, [])
 
     assert all(path.is_symlink() for path in (tmp_path / "engine/data/default").iterdir())
 

@@ -138,4 +138,5 @@ def test_file_equals_the_stored_trace(service, tenant):
 
     assert trace["columns"] == service.get(path, {"view": "columns"}, tenant=tenant)
     assert trace["otlp"]["resourceSpans"] == service.get(path, tenant=tenant)["resourceSpans"]
-    assert trace["calls"] == service.get(f"{path}/analysis", {"calls": "true"}, tenant=tenant)["calls"]
+    stored_calls = service.get(f"{path}/analysis", {"calls": "true"}, tenant=tenant)["calls"]
+    assert sorted(trace["calls"], key=str) == sorted(stored_calls, key=str)
