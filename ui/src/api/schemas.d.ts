@@ -2559,7 +2559,7 @@ export type LogRecord = {
     id: string;
     /** Nanoseconds since 1970. */
     time: string;
-    /** The record's own time, if that was over 30 days before or an hour after its arrival. `time` is then the arrival. */
+    /** The record's own time, if that comes from a wrong clock. `time` is then the arrival. */
     reported_time: string | null;
     service: string;
     severity: "unspecified" | "trace" | "debug" | "info" | "warn" | "error" | "fatal";
@@ -5122,7 +5122,7 @@ export type TraceLogRecord = {
     id: string;
     /** Nanoseconds since 1970. */
     time: string;
-    /** The record's own time, if that was over 30 days before or an hour after its arrival. `time` is then the arrival. */
+    /** The record's own time, if that comes from a wrong clock. `time` is then the arrival. */
     reported_time: string | null;
     service: string;
     severity: "unspecified" | "trace" | "debug" | "info" | "warn" | "error" | "fatal";
