@@ -17,7 +17,6 @@ from tests.system.statement_log import PREFIX
 pytestmark = pytest.mark.slow
 
 WINDOW = 8
-# Without the native module, views fill all tables from one insert.
 POINTS_STORED = re.compile("INSERT INTO metric_series")
 RULES = [
     {"alert": "Silent", "expr": f"absent_over_time(heartbeat[{WINDOW}s]) and on () last_over_time(heartbeat[1h])"},

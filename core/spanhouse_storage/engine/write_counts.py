@@ -12,7 +12,10 @@ from contextlib import contextmanager
 
 from spanhouse_runtime.units import MINUTE_NS, MINUTE_S
 
-_READS = re.compile(r"[\s(]*(?:SELECT|WITH|SHOW|SET|KILL|EXISTS|DESCRIBE|CHECK|SYSTEM (?:STOP|START) TTL MERGES)\b")
+_READS = re.compile(
+    r"[\s(]*(?:SELECT|WITH|SHOW|SET|KILL|EXISTS|DESCRIBE|CHECK"
+    r"|SYSTEM (?:(?:STOP|START) TTL MERGES|START CLEANUP|WAIT LOADING PARTS))\b"
+)
 _INSERT = re.compile(r"\s*INSERT INTO `?(\w+)`?[\s(]")
 _PREFIX_LENGTH = 256
 # Minutes that are 45 days apart share a count, which only causes needless reads.
