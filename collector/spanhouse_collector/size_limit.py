@@ -9,7 +9,7 @@ from anyio import to_thread
 from spanhouse_runtime.units import DAY_S
 from spanhouse_storage import QueryLimits, Retention, Store
 from spanhouse_storage.config import ColdStorage
-from spanhouse_storage.engine.spare_space import SPARE_BYTES, SpareSpace
+from spanhouse_storage.engine.spare_space import SPARE_BYTES
 from spanhouse_storage.size_limit.cutoffs import correct_cutoff, load_cutoff, record_cutoff, record_points_cutoff
 from spanhouse_storage.size_limit.early_moves import move_partition, select_oldest
 from spanhouse_storage.size_limit.oldest_rows import LIMITED_TABLES, POINT_TABLES, day_of, delete_before, find_cutoff
@@ -69,7 +69,7 @@ class SizeLimit(BackgroundJob):
         if store.history_since or not store.telemetry_gate.is_open:  # `promote` compares what it copies
             return
         if store.spare_space and store.spare_space.free_bytes() < SPARE_BYTES:
-            await self._drop_days(store.spare_space)
+            await self._drop_days()
         await correct_cutoff(store)
         self._watch.begin()
         if self.metric_rollup:
@@ -88,13 +88,12 @@ class SizeLimit(BackgroundJob):
         if _size(partitions) <= allowance:
             self._watch.confirm()
 
-    async def _drop_days(self, spare_space: SpareSpace) -> None:
+    async def _drop_days(self) -> None:
         """Drop the past days beyond the limit on a full disk, where no rollup and no cutoff can be written first."""
         partitions, allowance = await self._measure()
         cutoff = min(await find_cutoff(self._pool, partitions, allowance), int(time.time())) // DAY_S * DAY_S
         if any(day_of(partition) < cutoff for partition in partitions):
             self._store.size_cutoff = max(self._store.size_cutoff, cutoff)
-            spare_space.release_if_full()
             await self._delete(cutoff)
 
     async def _delete_points(self, rollup: MetricRollup) -> None:
@@ -151,6 +150,8 @@ class SizeLimit(BackgroundJob):
 
     async def _delete(self, cutoff: int) -> tuple[list[Partition], int]:
         partitions, _ = await self._measure()  # earlier, an insert may have reached only some of its tables
+        if self._store.spare_space:
+            self._store.spare_space.release_if_full()
         await delete_before(self._pool, partitions, cutoff, is_embedded=self._store.is_embedded)
         await record_cutoff(self._store, cutoff, is_finished=True)
         remaining, allowance = await self._measure()

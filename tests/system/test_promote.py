@@ -162,7 +162,7 @@ def test_command_moves_schema_5_and_its_log_to_a_server(tmp_path, earlier_source
         eventually(lambda: is_log_empty(server))
         wait_for_rollup(server)
         answers = history.read(server)
-        server.export(request({"shop": [last_span := span(kind=SERVER)]}))
+        server.export(request({"web": [last_span := span(kind=SERVER)]}))
         server.stop(signal.SIGKILL)
 
     result = run_command("promote", f"--data-dir={data.path}", *flags)
@@ -174,7 +174,7 @@ def test_command_moves_schema_5_and_its_log_to_a_server(tmp_path, earlier_source
         traces = zip(answers.pop("traces"), moved.pop("traces"), strict=True)
         assert all(before.items() <= after.items() for before, after in traces)  # the API has more fields now
         assert moved == answers
-        assert get_spans(server, last_span.trace_id.hex()) == [("shop", last_span)]
+        assert get_spans(server, last_span.trace_id.hex()) == [("web", last_span)]
         assert not any(" spans," in line for line in server.log.splitlines() if "changed the retention" in line)
     assert not data.engine.exists()
 

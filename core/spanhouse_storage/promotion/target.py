@@ -17,9 +17,8 @@ from spanhouse_storage.store import Store, open_store
 from spanhouse_storage.tables import HISTORY, STATE
 
 _TABLES = "SELECT name FROM system.tables WHERE database = currentDatabase() AND name IN {names:Array(String)}"
-# No tenant has an empty name. A view would pass this row on to `red_1h`.
+# No tenant has an empty name. So nobody reads this row, but a view would pass it on to `red_1h`.
 _PROBE = "INSERT INTO red_1m (tenant, minute) {} VALUES ('', now())"
-_WAIT = "SETTINGS mutations_sync = 2"
 
 
 def create_target(config: ServerConfig, urls: Sequence[str], report: Callable[[str], None]) -> None:
@@ -37,7 +36,8 @@ def create_target(config: ServerConfig, urls: Sequence[str], report: Callable[[s
 
 def require_empty(target: Store) -> None:
     for table in [row["name"] for row in target.rows(_TABLES, {"names": [*STATE, *HISTORY]})]:
-        if target.rows(f"SELECT 1 FROM {table} LIMIT 1"):
+        condition = "tenant != ''" if table == "red_1m" else "true"  # see `_PROBE`
+        if target.rows(f"SELECT 1 FROM {table} WHERE {condition} LIMIT 1"):
             raise StoreError(
                 f"the database {target.layout.database!r} has data of another Spanhouse, such as in its table {table}; "
                 "choose an empty one with --store-database"
@@ -61,7 +61,6 @@ def _require_silent_views(target: Store) -> None:
     for shard, is_local in product(target.shards.current(), (0, 1)):
         route = {**shard.insert_settings, "prefer_localhost_replica": is_local} if target.layout.is_cluster else {}
         target.command(_PROBE.format(settings_clause({**without_views(target.layout, "red_1m"), **route})))
-    change_schema(target, f"ALTER TABLE {target.layout.local_table('red_1m')} DELETE WHERE tenant = '' {_WAIT}")
     wait_for_table(target, "red_1h")
     if target.rows("SELECT 1 FROM red_1h LIMIT 1"):
         raise StoreError(

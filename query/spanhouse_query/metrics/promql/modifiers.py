@@ -82,7 +82,7 @@ def format_expression(tree: nodes.Expr) -> str:
     def restore(match: re.Match[str]) -> str:
         if not (marker := _PRINTED_MARKER.search(match["matchers"] or "")):
             return match[0]
-        matchers = match["matchers"].replace(marker[0], "").rstrip(",")
+        matchers = match["matchers"].replace(marker[0], "").rstrip(", ")
         return f"{matchers and f'{{{matchers}}}'}{match['range'] or ''} {marker['modifier']}"
 
     return _PRINTED_MATCHERS.sub(restore, tree.prettify())
