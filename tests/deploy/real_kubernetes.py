@@ -62,7 +62,8 @@ def assert_references_exist(plane, namespace, pods):
                 if "subPath" in mount:
                     assert mount["subPath"] in config_maps[volumes[mount["name"]]["name"]]["data"]
             for variable in container["env"]:
-                if reference := variable.get("valueFrom", {}).get("secretKeyRef"):
+                reference = variable.get("valueFrom", {}).get("secretKeyRef")
+                if reference and not reference.get("optional"):
                     assert reference["key"] in secrets[reference["name"]]["data"]
 
 
