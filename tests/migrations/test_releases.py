@@ -32,7 +32,7 @@ CASES = [
     ("two shards", 42, BLOCKS),
     ("one used shard", 35, MIXED),
 ]
-MAIN_CASES = [("embedded", 5, VIEWS), ("two shards", 42, BLOCKS)]
+MAIN_CASES = [("embedded", 5, VIEWS), ("two shards", 18, BLOCKS), ("two shards", 42, BLOCKS)]
 
 
 @contextmanager
