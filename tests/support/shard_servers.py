@@ -11,7 +11,8 @@ import os
 import shutil
 import subprocess
 import sys
-from contextlib import AbstractContextManager, closing, suppress
+from collections.abc import Iterator
+from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 
 import httpx2
@@ -44,6 +45,10 @@ _USERS = f"""<clickhouse><profiles><default>{_SETTINGS}</default></profiles>
 </clickhouse>"""
 _REPLICA = "<replica><host>127.0.0.1</host><port>{}</port></replica>"
 _SHARD = "<shard><name>{:02}</name>{}</shard>"
+_COLUMNS = f"""
+SELECT concat('`', name, '` ', type, if(default_kind = '', '', concat(' ', default_kind, ' ', default_expression)))
+FROM system.columns WHERE database = '{DATABASE}' AND table = '{{}}' ORDER BY position FORMAT TSVRaw
+"""
 _TABLES_WITH_ROWS = f"SELECT DISTINCT database, table FROM system.parts WHERE active AND database LIKE '{DATABASE}%'"
 _TABLES_WITH_TTL = f"""
 SELECT database || '.' || name FROM system.tables WHERE database LIKE '{DATABASE}%' AND engine_full LIKE '% TTL %'
@@ -135,9 +140,13 @@ class ShardServers:
         assert response.is_success, response.text
         return [line.split("\t") for line in response.text.splitlines()]
 
-    def replicating_schema(self) -> AbstractContextManager[None]:
+    @contextmanager
+    def replicating_schema(self) -> Iterator[None]:
         """Let the changes of tables in this process reach all servers, as in a `Replicated` database."""
-        return replicating([self.config_of(number).url for number in self.numbers[1:]])
+        with replicating([self.config_of(number).url for number in self.numbers[1:]]):
+            yield
+        for number in self.numbers[1:]:
+            self._read_shared_tables_from_first(number)
 
     def reset(self) -> None:
         """Start the servers that were killed, and delete all data and any retention, but not the schema."""
@@ -171,7 +180,8 @@ class ShardServers:
 
     def _read_shared_tables_from_first(self, number: int) -> None:
         tables = f"SELECT name FROM system.tables WHERE database = '{DATABASE}' AND engine LIKE '%MergeTree'"
-        for (table,) in self.query(number, tables):
+        for (table,) in self.query(0, tables):
             assert ALL_PLACEMENTS[table] is Placement.EVERYWHERE
-            name = f"{DATABASE}.{table}"
-            self.query(number, f"REPLACE TABLE {name} AS {name} ENGINE = Distributed(first, {DATABASE}, {table})")
+            columns = ", ".join(row[0] for row in self.query(0, _COLUMNS.format(table)))
+            engine = f"Distributed(first, {DATABASE}, {table})"
+            self.query(number, f"CREATE OR REPLACE TABLE {DATABASE}.{table} ({columns}) ENGINE = {engine}")
