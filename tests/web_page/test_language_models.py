@@ -21,6 +21,7 @@ pytestmark = pytest.mark.slow
 LONG = "".join(f"Line {number:04} of a long document about basic arithmetic and maps.\n" for number in range(1000))
 MARKUP = '# Größe\n\n  **bold** ![a](/a.png) <img src="/b.png"> <script>document.body.remove()</script> &amp;'
 TOOL_CALL = {"id": "call_1", "type": "function", "function": {"name": "weather", "arguments": '{"days": 3}'}}
+BEYOND_THE_LIMIT = {"role": "user", "content": LONG * 40}
 MESSAGES = [
     {"role": "system", "content": "Be brief."},
     {"role": "user", "content": LONG},
@@ -63,7 +64,7 @@ def send_previous_conventions(server):
     chat = span("chat small", kind=CLIENT, parent=agent, attributes={**usage, "gen_ai.system": "openai"})
     records = [record(body, span=chat, event_name=f"gen_ai.{body['role']}.message") for body in MESSAGES]
     records.append(record(CHOICE, span=chat, attributes={"event.name": "gen_ai.choice"}))
-    too_long = span("chat small", attributes={"gen_ai.prompt": json.dumps([MESSAGES[1]] * 2)})
+    too_long = span("chat small", attributes={"gen_ai.prompt": json.dumps([MESSAGES[1], BEYOND_THE_LIMIT])})
     server.export(request({"previous": [agent, chat], "too_long": [too_long]}))
     server.export(logs_request({"previous": records}))
 
