@@ -40,7 +40,8 @@ INSERT INTO metric_series
 SELECT {{tenant:String}}, {{metric:String}}, {_ID}, 'sum', '', 'Requests.', 'cumulative', true,
     'service-' || toString(number % {_SERVICES}), cityHash64('resource', number % {_SERVICES}), 'bench',
     map('instance', toString(number), 'http.route', '/route/' || toString(number % 20)), 'ss',
-    toDateTime64({{begin:Int64}}, 3, 'UTC'), toDateTime64({{begin:Int64}} + 86400, 3, 'UTC') AS last_seen, last_seen
+    toDateTime64({{begin:Int64}}, 3, 'UTC'), toDateTime64({{begin:Int64}} + 86400, 3, 'UTC') AS last_seen, last_seen,
+    0, 0
 FROM numbers({{series:UInt64}})
 """
 _INSERT_RESOURCES = """

@@ -130,6 +130,7 @@ TABLES = {
     ),
     "metric_series": Entry(_SERIES, Ttl("toDateTime(last_seen)", "days"), History()),
     "metric_identities": Entry(_EVERYWHERE, Ttl("learned", "days"), History()),
+    "metric_writers": Entry(_EVERYWHERE, None, History(measure="uniqExact(tenant, series)")),
     "metric_limits": Entry(_EVERYWHERE, None, History()),  # after the series, or their points would be refused
     "metric_refused": Entry(_DERIVED, Ttl("hour", "hours"), History(measure="sum(points)")),
     "attribute_keys": Entry(_DERIVED, Ttl("last_seen", "spans_and_logs"), History()),
@@ -233,7 +234,7 @@ DELETIONS = {
     Deletion.LOGS: ("logs", "important_logs"),
     Deletion.POINTS: _METRIC_TYPES,
     Deletion.SERIES: (
-        *("metric_summaries", "metric_numbers_1m"),
+        *("metric_summaries", "metric_numbers_1m", "metric_writers"),
         *(f"{table}_{tier}" for table in _METRIC_TYPES for tier in ("5m", "1h", "1d")),
         "metric_series",
     ),

@@ -219,17 +219,24 @@ def _insert(store: Store, signal: Signal, frames: Iterable[bytes]) -> None:
 
 def _roll_up_metrics(store: Store, tenant: str, since: int, until: int, retention: Retention) -> None:
     """Run the collector's statements for many days at once. Its job would run them for each hour."""
-    statements = [numbers.ROLL_UP_POINTS, numbers.roll_up_tier(HOURS, FIVE_MINUTES), numbers.roll_up_tier(DAYS, HOURS)]
+    statements = [
+        numbers.roll_up_points("metric_numbers"),
+        numbers.roll_up_tier(HOURS, FIVE_MINUTES),
+        numbers.roll_up_tier(DAYS, HOURS),
+    ]
     for kind in HISTOGRAM_KINDS:
-        for tier, finer in ((FIVE_MINUTES, None), (HOURS, FIVE_MINUTES), (DAYS, HOURS)):
-            statements += roll_up_histograms(kind, tier, finer)
+        for tier, finer in ((FIVE_MINUTES, f"metric_{kind.type}s"), (HOURS, FIVE_MINUTES), (DAYS, HOURS)):
+            statements += roll_up_histograms(kind, tier, finer, "false")
     now = time.time_ns()
     parameters = {"tenant": tenant, "seen": now // MILLISECOND_NS, "slices": 1, "slice": 0}
     for sql in statements:
         store.command(sql, {**parameters, "since": since, "until": until})
     for hour in range(since, until, HOURS.seconds):
         if hour + HOURS.seconds > now // SECOND_NS - retention.minutes:  # this statement takes only one hour
-            store.command(counter_minutes.ROLL_UP_POINTS, {**parameters, "since": hour, "until": hour + HOURS.seconds})
+            store.command(
+                counter_minutes.roll_up_points("metric_numbers"),
+                {**parameters, "since": hour, "until": hour + HOURS.seconds},
+            )
     for tier in (HOURS, DAYS):
         ends = list(range(since + tier.seconds, until + 1, tier.seconds))
         store.command(_PUBLISH_ROLLUPS, {"tenant": tenant, "seconds": tier.seconds, "ends": ends})

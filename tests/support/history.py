@@ -133,9 +133,9 @@ def roll_up_history(store, tenant):
     now, exponential = unix_milliseconds(), HISTOGRAM_KINDS[1]
     parameters = {"tenant": tenant, "since": 0, "until": now // 1000, "seen": now, "slices": 1, "slice": 0}
     for sql in (
-        numbers.ROLL_UP_POINTS,
+        numbers.roll_up_points("metric_numbers"),
         numbers.roll_up_tier(HOURS, FIVE_MINUTES),
-        *roll_up_histograms(exponential, HOURS),
+        *roll_up_histograms(exponential, HOURS, "metric_exponential_histograms", "false"),
         _PUBLISH,
     ):
         store.command(sql, parameters)

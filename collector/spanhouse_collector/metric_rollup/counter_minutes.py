@@ -21,7 +21,8 @@ def _offsets(points: str) -> str:
 # Neighbours are compared with shifted arrays, because ClickHouse copies what a lambda captures for each element.
 # `starts_minute` and `ends_minute` mark the first and the last point of each minute, `is_reset` the points before a
 # restart of the counter.
-ROLL_UP_POINTS = f"""
+def roll_up_points(source: str) -> str:
+    return f"""
 INSERT INTO metric_numbers_1m
 SELECT
     {{tenant:String}}, metric, series, toDateTime({{until:Int64}}, 'UTC'), {VERSION},
@@ -54,7 +55,7 @@ FROM
         SELECT
             metric, series,
             arraySort(groupArray((toUnixTimestamp64Milli(ts), value, toUnixTimestamp64Milli(started)))) AS points
-        FROM metric_numbers
+        FROM {source}
         WHERE {SERIES_SLICE} AND series IN ({_COUNTERS}) AND reinterpretAsUInt64(value) != {_STALE_MARKER}
             AND {TIME_RANGE}
         GROUP BY metric, series

@@ -9,6 +9,8 @@ last point of each time window are kept, and those around restarts. Points of a 
 
 from dataclasses import dataclass
 
+from spanhouse_storage.writers.merged_points import unpack_buckets
+
 from spanhouse_collector.metric_rollup.fragments import SERIES_SLICE, TIME_RANGE, VERSION, Tier, timestamp
 
 # Exponential buckets that are further apart are not added up, because stored buckets have no gaps. At scale 20, which
@@ -39,12 +41,6 @@ def _sum_buckets(side: str) -> str:
     return f"sumMap(arrayMap(i -> {side}_offset + i - 1, arrayEnumerate({side}_counts)), {side}_counts) AS {side}"
 
 
-def _unpack_buckets(side: str) -> str:
-    """Return SQL that converts a map from bucket index to count to the offset and the list of counts."""
-    indexes = f"arrayMap(i -> (i - {side}.1[1])::UInt32, {side}.1)"
-    return f"{side}.1[1], arrayReduce('groupArrayInsertAt(0)', {side}.2, {indexes})"
-
-
 HISTOGRAM_KINDS = (
     HistogramKind(
         type="histogram",
@@ -63,19 +59,27 @@ HISTOGRAM_KINDS = (
         layout=f"(scale, zero_threshold, intDiv(positive_offset, {_MAX_BUCKET_DISTANCE}),"
         f" intDiv(negative_offset, {_MAX_BUCKET_DISTANCE}))",
         bucket_sums=f"sum(zero_count) AS zeros, {_sum_buckets('positive')}, {_sum_buckets('negative')}",
-        summed_columns=f"layout.1, zeros, layout.2, {_unpack_buckets('positive')}, {_unpack_buckets('negative')}",
+        summed_columns=", ".join(
+            ("layout.1, zeros, layout.2", *unpack_buckets("positive"), *unpack_buckets("negative"))
+        ),
     ),
 )
 
 
-def roll_up_histograms(kind: HistogramKind, tier: Tier, finer: Tier | None = None) -> tuple[str, str]:
-    """Return statements for cumulative and for delta series. finer: summaries to read, None for raw points."""
-    source = f"metric_{kind.type}s{finer.suffix} FINAL" if finer else f"metric_{kind.type}s"
-    point_count = "points" if finer else "1::UInt32"
+def roll_up_histograms(kind: HistogramKind, tier: Tier, finer: Tier | str, has_increments: str) -> tuple[str, str]:
+    """Return statements for cumulative points and for deltas.
+
+    finer: the summaries to read, or the source of raw points. has_increments: SQL for further deltas (writers.py).
+    """
+    source = f"metric_{kind.type}s{finer.suffix} FINAL" if isinstance(finer, Tier) else finer
+    point_count, has_value = ("points", "true") if isinstance(finer, Tier) else ("1::UInt32", "NOT bitTest(flags, 0)")
+    points = f"FROM {source} WHERE {SERIES_SLICE} AND {TIME_RANGE} AND {has_value}"
+    delta_series = f"SELECT series FROM metric_series WHERE {SERIES_SLICE} AND temporality = 'delta'"
+    is_delta = f"(series IN ({delta_series}) OR {has_increments})"
     target = f"metric_{kind.type}s{tier.suffix} (tenant, {_COLUMNS}, sum, {kind.value_columns}, version)"
     return (
-        _roll_up_cumulative(kind, target, source, point_count, tier.seconds),
-        _roll_up_deltas(kind, target, source, point_count, tier.seconds),
+        _roll_up_cumulative(kind, target, f"{points} AND NOT {is_delta}", point_count, tier.seconds),
+        _roll_up_deltas(kind, target, f"{points} AND {is_delta}", point_count, tier.seconds, has_increments),
     )
 
 
@@ -91,16 +95,7 @@ WHERE tenant = {{tenant:String}} AND {TIME_RANGE} AND version < {VERSION}
 """
 
 
-def _select_points(source: str, *, is_delta: bool) -> str:
-    """Return the FROM and WHERE clauses for points of delta series, or of all others."""
-    has_value = "" if "FINAL" in source else " AND NOT bitTest(flags, 0)"
-    delta_series = f"SELECT series FROM metric_series WHERE {SERIES_SLICE} AND temporality = 'delta'"
-    return f"""FROM {source}
-        WHERE {SERIES_SLICE} AND {TIME_RANGE}{has_value}
-            AND series {"" if is_delta else "NOT "}IN ({delta_series})"""
-
-
-def _roll_up_cumulative(kind: HistogramKind, target: str, source: str, point_count: str, seconds: int) -> str:
+def _roll_up_cumulative(kind: HistogramKind, target: str, points: str, point_count: str, seconds: int) -> str:
     """Return a statement that keeps the first and last point of each window, and those around restarts."""
     return f"""
 INSERT INTO {target}
@@ -131,7 +126,7 @@ FROM
             toUnixTimestamp64Milli(ts), toUnixTimestamp64Milli(started), count, {point_count}, sum,
             tuple({kind.value_columns})
         ))) AS sorted
-        {_select_points(source, is_delta=False)}
+        {points}
         GROUP BY metric, series
     )
 )
@@ -139,25 +134,30 @@ ARRAY JOIN needed_points AS point, arrayPopFront(represented_counts) AS represen
 """
 
 
-def _roll_up_deltas(kind: HistogramKind, target: str, source: str, point_count: str, seconds: int) -> str:
+def _roll_up_deltas(
+    kind: HistogramKind, target: str, points: str, point_count: str, seconds: int, has_increments: str
+) -> str:
     """Return an SQL statement that summarizes delta histograms by adding up points with the same buckets.
 
     A time window in which the buckets changed has a row for each set of buckets, one millisecond apart. Of several
     points with the same time only the greatest counts, because a sender that got no response sends a point again.
+
+    Increments are read like cumulative points. So the first one of a window stays apart, each sum has the time of its
+    last point, and starts after the row before it.
     """
     length = seconds * 1000
     layout_number = "row_number() OVER (PARTITION BY metric, series, window_number ORDER BY layout)"
+    end = f"if(is_increment, last_at, window_number * {length} + 1 - {layout_number})::Int64 AS end"
+    is_first = "is_increment AND at = min(at) OVER (PARTITION BY metric, series, window_number)"
     return f"""
 INSERT INTO {target}
 SELECT
-    {{tenant:String}}, metric, series,
-    {timestamp(f"(window_number * {length} + 1 - {layout_number})::Int64")},
-    first_start, total_count, represented, total_sum, minimum, maximum, {kind.summed_columns}, {VERSION}
+    {{tenant:String}}, metric, series, {timestamp(end)}, if(is_increment, {timestamp("end - 1")}, first_start),
+    total_count, represented, total_sum, minimum, maximum, {kind.summed_columns}, {VERSION}
 FROM
 (
     SELECT
-        metric, series, {kind.layout} AS layout,
-        intDiv(toUnixTimestamp64Milli(ts) + {length - 1}, {length}) AS window_number,
+        metric, series, {kind.layout} AS layout, window_number, is_increment, max(at) AS last_at,
         min(started) AS first_start, sum(count) AS total_count, sum(points) AS represented,
         if(countIf(sum IS NULL) > 0, NULL, sum(sum)) AS total_sum,
         if(countIf(count > 0 AND min IS NULL) > 0, NULL, min(min)) AS minimum,
@@ -165,11 +165,14 @@ FROM
         {kind.bucket_sums}
     FROM
     (
-        SELECT metric, series, ts, started, count, {point_count} AS points, sum, {kind.value_columns}
-        {_select_points(source, is_delta=True)}
+        SELECT
+            metric, series, toUnixTimestamp64Milli(ts) AS at, intDiv(at + {length - 1}, {length}) AS window_number,
+            {has_increments} AS is_increment, {is_first} AS is_first,
+            started, count, {point_count} AS points, sum, {kind.value_columns}
+        {points}
         ORDER BY metric, series, ts, started DESC, count DESC
         LIMIT 1 BY metric, series, ts
     )
-    GROUP BY metric, series, window_number, layout
+    GROUP BY metric, series, window_number, layout, is_increment, is_first
 )
 """

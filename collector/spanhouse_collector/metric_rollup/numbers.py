@@ -36,8 +36,9 @@ def _histogram(condition: str, magnitude: str) -> str:
     return f"arrayReduce('sumMap', arrayMap(x -> map({bucket}, 1::Float64), {values}))"
 
 
-# Of several points with the same time only the one with the greatest value counts. NaN is ignored.
-ROLL_UP_POINTS = f"""
+def roll_up_points(source: str) -> str:
+    """Return a statement for five minutes. Of several points with the same time the greatest counts. NaN is ignored."""
+    return f"""
 INSERT INTO metric_numbers_5m
 SELECT
     {{tenant:String}}, metric, series, until, {VERSION},
@@ -57,7 +58,7 @@ FROM
         SELECT
             metric, series, {_window_end("toUnixTimestamp64Milli(ts)", 300)} AS until,
             arraySort(groupArray((toUnixTimestamp64Milli(ts), value, toUnixTimestamp64Milli(started)))) AS points
-        FROM metric_numbers
+        FROM {source}
         WHERE {SERIES_SLICE} AND NOT isNaN(value)
             AND {TIME_RANGE}
         GROUP BY metric, series, until

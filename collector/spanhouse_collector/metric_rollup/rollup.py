@@ -16,7 +16,7 @@ from spanhouse_storage.table_watch import TableWatch
 from spanhouse_collector.background_job import BackgroundJob
 from spanhouse_collector.config import RollupConfig
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
-from spanhouse_collector.metric_rollup import counter_minutes, numbers
+from spanhouse_collector.metric_rollup import counter_minutes, numbers, writers
 from spanhouse_collector.metric_rollup.fragments import DAYS, FIVE_MINUTES, HOURS, Tier
 from spanhouse_collector.metric_rollup.future_versions import FutureVersions
 from spanhouse_collector.metric_rollup.histograms import (
@@ -169,29 +169,47 @@ class MetricRollup(BackgroundJob):
 
     async def _roll_up_hour(self, hour: _Period, seen_until: int) -> None:
         parameters = {**hour, "since": hour["until"] - HOURS.seconds, "seen": seen_until}
-        await self._write("metric_numbers_5m", numbers.ROLL_UP_POINTS, **parameters)
-        await self._write("metric_numbers_1m", counter_minutes.ROLL_UP_POINTS, **parameters)
+        kinds, until = await self._histogram_kinds(hour), hour["until"] * 1000
+        shared = await self._find_writers(kinds, **parameters)
+        points = shared.points("metric_numbers", until)
+        await self._write("metric_numbers_5m", numbers.roll_up_points(points), **parameters)
+        await self._write("metric_numbers_1m", counter_minutes.roll_up_points(points), **parameters)
         await self._write("metric_numbers_1h", numbers.roll_up_tier(HOURS, FIVE_MINUTES), **parameters)
-        for kind in await self._histogram_kinds(hour):
-            await self._roll_up_histograms(kind, FIVE_MINUTES, **parameters)
-            await self._roll_up_histograms(kind, HOURS, FIVE_MINUTES, **parameters)
+        for kind in kinds:
+            points = shared.points(f"metric_{kind.type}s", until)
+            await self._roll_up_histograms(kind, FIVE_MINUTES, points, shared, **parameters)
+            await self._roll_up_histograms(kind, HOURS, FIVE_MINUTES, shared, **parameters)
         await self._execute(_PUBLISH, **parameters, seconds=HOURS.seconds)
 
     async def _roll_up_day(self, day: _Period, seen_until: int) -> None:
         parameters = {**day, "since": day["until"] - DAYS.seconds, "seen": seen_until}
         await self._write("metric_numbers_1d", numbers.roll_up_tier(DAYS, HOURS), **parameters)
+        shared = await self._read_writers(day["tenant"])
         for kind in await self._histogram_kinds(day):
-            await self._roll_up_histograms(kind, DAYS, HOURS, **parameters)
+            await self._roll_up_histograms(kind, DAYS, HOURS, shared, **parameters)
         await self._execute(_PUBLISH, **parameters, seconds=DAYS.seconds)
 
     async def _roll_up_histograms(
-        self, kind: HistogramKind, tier: Tier, finer: Tier | None = None, **parameters: Any
+        self, kind: HistogramKind, tier: Tier, finer: Tier | str, shared: writers.Writers, **parameters: Any
     ) -> None:
         table = f"metric_{kind.type}s{tier.suffix}"
-        await self._write(table, *roll_up_histograms(kind, tier, finer), **parameters)
+        await self._write(table, *roll_up_histograms(kind, tier, finer, shared.has_increments), **parameters)
         if await self._rows(f"SELECT 1 AS one {select_superseded(table)} LIMIT 1", **parameters):
             await self._execute(f"DELETE {select_superseded(self._store.layout.local_table(table))}", **parameters)
             await self._wait_for_replicas(table)
+
+    async def _find_writers(self, kinds: list[HistogramKind], **parameters: Any) -> writers.Writers:
+        """Record the series that are shared in an hour, and return all of its tenant."""
+        known = await self._read_writers(parameters["tenant"])
+        tables = ["metric_numbers", *(f"metric_{kind.type}s" for kind in kinds)]
+        statements = [writers.record_shared_series(table, parameters["until"] * 1000) for table in tables]
+        await self._write("metric_writers", *statements, **parameters)
+        if (shared := await self._read_writers(parameters["tenant"])) != known:  # perhaps by late points
+            await self._execute(writers.REPEAT_LATER_HOURS, **parameters)
+        return shared
+
+    async def _read_writers(self, tenant: str) -> writers.Writers:
+        return writers.Writers({row["series"]: row["time"] for row in await self._rows(writers.KNOWN, tenant=tenant)})
 
     async def _histogram_kinds(self, period: _Period) -> list[HistogramKind]:
         """Return the kinds of histograms that a tenant has sent. Statements for others would take as long."""

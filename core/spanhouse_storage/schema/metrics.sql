@@ -24,6 +24,9 @@ CREATE TABLE metric_series
     first_seen SimpleAggregateFunction(min, DateTime64(3, 'UTC')),
     last_seen SimpleAggregateFunction(max, DateTime64(3, 'UTC')),
     last_point SimpleAggregateFunction(max, DateTime64(3, 'UTC')) DEFAULT last_seen + toIntervalHour(1),
+    -- The start times of a cumulative series. If they differ, it has restarted or has several writers.
+    first_start SimpleAggregateFunction(min, DateTime64(3, 'UTC')),
+    last_start SimpleAggregateFunction(max, DateTime64(3, 'UTC')),
     PROJECTION by_metric
     (
         SELECT tenant, metric, type, unit, temporality, monotonic, min(first_seen), max(last_seen), argMax(description, last_seen)
@@ -348,3 +351,14 @@ CREATE TABLE metric_identities
 ENGINE = ReplacingMergeTree(learned)
 ORDER BY (tenant, family, type, keys)
 SETTINGS min_level_for_wide_part = 1, auto_statistics_types = '', default_compression_codec = 'ZSTD(1)';
+
+-- The series that several processes write. After `since`, in unix milliseconds, their rollups have merged points.
+CREATE TABLE metric_writers
+(
+    tenant LowCardinality(String),
+    metric LowCardinality(String),
+    series UInt64,
+    since SimpleAggregateFunction(min, Int64)
+)
+ENGINE = AggregatingMergeTree
+ORDER BY (tenant, metric, series);

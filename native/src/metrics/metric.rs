@@ -56,6 +56,11 @@ pub struct Metric<'a> {
 }
 
 impl<'a> Metric<'a> {
+    /// Summaries have no temporality, and are always cumulative.
+    pub fn is_cumulative(&self) -> bool {
+        self.temporality == 2 || self.kind == Kind::Summary
+    }
+
     pub fn tenant(&self) -> &'a [u8] {
         self.resource.frame.tenant
     }

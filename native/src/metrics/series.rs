@@ -21,6 +21,8 @@ struct Series<'a> {
     first_seen: i64,
     /// Unix nanoseconds.
     last_point: u64,
+    /// The least and the greatest start time, in unix nanoseconds.
+    starts: (u64, u64),
 }
 
 /// The series of the points that were read, and the hours in which they have points.
@@ -58,12 +60,16 @@ impl<'a> SeriesIndex<'a> {
             if is_plausible(row.point.time, metric.received_at()) {
                 hours.insert(end_of_hour(row.point.time));
             }
+            let start = if metric.is_cumulative() { row.point.start } else { 0 };
             let place = *places.entry(row.series).or_insert(self.series.len());
             if place == self.series.len() {
                 let attributes = read_attributes(message, V::ATTRIBUTES_FIELD)?;
-                self.series.push(Series { id: row.series, metric, attributes, first_seen: 0, last_point: 0 });
+                let starts = (start, start);
+                self.series.push(Series { id: row.series, metric, attributes, first_seen: 0, last_point: 0, starts });
             }
-            self.series[place].last_point = self.series[place].last_point.max(row.point.time);
+            let series = &mut self.series[place];
+            series.last_point = series.last_point.max(row.point.time);
+            series.starts = (series.starts.0.min(start), series.starts.1.max(start));
             rows.push(row);
         }
         for series in &mut self.series[first_series..] {
@@ -99,6 +105,8 @@ impl<'a> SeriesIndex<'a> {
         block.column("first_seen", MILLISECONDS).fixed(rows().map(|series| series.first_seen));
         block.column("last_seen", MILLISECONDS).fixed(metrics().map(|metric| metric.received_at() / MILLISECOND));
         block.column("last_point", MILLISECONDS).fixed(rows().map(|series| to_milliseconds(series.last_point)));
+        block.column("first_start", MILLISECONDS).fixed(rows().map(|series| to_milliseconds(series.starts.0)));
+        block.column("last_start", MILLISECONDS).fixed(rows().map(|series| to_milliseconds(series.starts.1)));
         block
     }
 

@@ -10,6 +10,7 @@ from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.instrumentation.calls import list_calls
 from spanhouse_query.instrumentation.findings import InstrumentationFinding, summarize
+from spanhouse_query.instrumentation.instances import find_missing_instance_ids
 from spanhouse_query.instrumentation.long_requests import find_long_requests
 from spanhouse_query.instrumentation.missing_spans import find_missing_spans
 from spanhouse_query.instrumentation.naming import find_ids_in_names, find_missing_attributes, find_too_many_names
@@ -58,6 +59,7 @@ async def list_findings(context: RequestContext, parameters: InstrumentationPara
     occurrences += await audit_timeouts(context, calls, window)
     occurrences += await find_too_many_peers(context, window)
     occurrences += await find_missing_spans(context, window)
+    occurrences += await find_missing_instance_ids(reader, window)
     occurrences += await find_long_requests(context, window, service)
     await to_thread.run_sync(occurrences.extend, find_multiplied_retries(calls))
     selected = (

@@ -17,6 +17,7 @@ type FindingType = Literal[
     "broken_propagation",
     "missing_parent",
     "duplicate_spans",
+    "missing_instance_id",
     "long_requests",
     "ids_in_names",
     "too_many_names",
@@ -64,6 +65,11 @@ _ADVICE: dict[FindingType, tuple[str, str]] = {
         "Disable one of the two instrumentations, for example with `OTEL_PYTHON_DISABLED_INSTRUMENTATIONS` or "
         "`OTEL_NODE_DISABLED_INSTRUMENTATIONS`.",
     ),
+    "missing_instance_id": (
+        "Processes share their metrics",
+        "Give each process its own `service.instance.id`, for example with `OTEL_RESOURCE_ATTRIBUTES`: "
+        "`service.instance.id=$HOSTNAME`.",
+    ),
     "long_requests": (
         "Long requests dominate the latency",
         "If they are streams, long polls or jobs, give this rule to the server's option `span_roles`, or give the "
@@ -104,7 +110,7 @@ class InstrumentationFinding(Answer):
     title: str
     text: str = Field(description="What the spans show. It may contain names that were received.")
     count: int = Field(description="Affected spans in the examined traces.")
-    example_trace: str
+    example_trace: str | None = Field(description="Null for a finding about metrics.")
     example_span: str | None
     remedy: str = Field(description="The usual remedy, with code between backticks.")
 
@@ -114,7 +120,7 @@ class Occurrence(NamedTuple):
 
     type: FindingType
     service: str
-    trace_id: str
+    trace_id: str | None
     span_id: str | None
     text: str
     peer: str | None = None

@@ -32,9 +32,10 @@ def roll_up(service, tenant):
     anyio.run(_step, service.store)
 
 
-def roll_up_again(service, tenant):
+def roll_up_again(service, tenant, steps=1):
     """Roll up hours with new data points, and let these be old afterwards."""
-    anyio.run(_step, service.store)
+    for _ in range(steps):
+        anyio.run(_step, service.store)
     age_arrivals(service, tenant)
 
 

@@ -2221,7 +2221,7 @@ export type InstrumentationAnswer = {
 };
 
 export type InstrumentationFinding = {
-    type: "multiplied_retries" | "tight_timeout" | "abandoned_work" | "missing_service_name" | "missing_spans" | "broken_propagation" | "missing_parent" | "duplicate_spans" | "long_requests" | "ids_in_names" | "too_many_names" | "too_many_peers" | "wrong_clock" | "missing_version" | "missing_environment";
+    type: "multiplied_retries" | "tight_timeout" | "abandoned_work" | "missing_service_name" | "missing_spans" | "broken_propagation" | "missing_parent" | "duplicate_spans" | "missing_instance_id" | "long_requests" | "ids_in_names" | "too_many_names" | "too_many_peers" | "wrong_clock" | "missing_version" | "missing_environment";
     /** The first of `services`. */
     service: string;
     /** Several if they all lack a version or an environment, otherwise one. */
@@ -2233,7 +2233,8 @@ export type InstrumentationFinding = {
     text: string;
     /** Affected spans in the examined traces. */
     count: number;
-    example_trace: string;
+    /** Null for a finding about metrics. */
+    example_trace: string | null;
     example_span: string | null;
     /** The usual remedy, with code between backticks. */
     remedy: string;

@@ -83,3 +83,17 @@ ALTER TABLE log_resources ADD COLUMN IF NOT EXISTS is_pinned SimpleAggregateFunc
 ALTER TABLE important_spans MODIFY SETTING ttl_only_drop_parts = 0;
 ALTER TABLE important_logs MODIFY SETTING ttl_only_drop_parts = 0;
 ALTER TABLE important_traces MODIFY SETTING ttl_only_drop_parts = 0;
+
+-- Series with several writers.
+ALTER TABLE metric_series ADD COLUMN IF NOT EXISTS first_start SimpleAggregateFunction(min, DateTime64(3, 'UTC')),
+    ADD COLUMN IF NOT EXISTS last_start SimpleAggregateFunction(max, DateTime64(3, 'UTC'));
+CREATE TABLE IF NOT EXISTS metric_writers
+(
+    tenant LowCardinality(String),
+    metric LowCardinality(String),
+    series UInt64,
+    since SimpleAggregateFunction(min, Int64)
+)
+ENGINE = AggregatingMergeTree
+ORDER BY (tenant, metric, series)
+SETTINGS fsync_after_insert = 1, fsync_part_directory = 1, min_compressed_bytes_to_fsync_after_merge = 1;

@@ -159,7 +159,8 @@ def _incident_row(incident: Json) -> str:
 
 
 def _finding_row(row: Json) -> str:
-    return f"{row['title']}: {quote(row['text'])} {row['remedy']} trace_id={row['example_trace']}"
+    example = f" trace_id={row['example_trace']}" if row["example_trace"] else ""
+    return f"{row['title']}: {quote(row['text'])} {row['remedy']}{example}"
 
 
 def _release_row(row: Json) -> str:

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 from spanhouse_runtime.units import DAY_MS, MILLISECOND_NS
 
@@ -35,7 +35,8 @@ WHERE %(has_name)s
 ORDER BY metric, metric_type, unit
 """
 _VERSIONS = f"""
-SELECT metric, type AS metric_type, unit, temporality AS metric_temporality, monotonic, sumDistinct(series) AS version
+SELECT metric, type AS metric_type, unit, temporality AS metric_temporality, monotonic, sumDistinct(series) AS version,
+    sumDistinctIf(cityHash64(series, first_start, last_start), last_start > 0) AS starts
 FROM metric_series
 WHERE tenant = {{tenant:String}} AND {HAS_POINTS} AND %(has_name)s
 GROUP BY ALL
@@ -58,6 +59,13 @@ _PARTS: Mapping[str, tuple[tuple[str, PointPart], ...]] = {
 TARGET_INFO = Metric("target_info", "gauge")
 
 
+class Version(NamedTuple):
+    """Sums of hashes, which change when a series or a start time appears or disappears, but not with each point."""
+
+    series: int
+    starts: int
+
+
 @dataclass(frozen=True, slots=True)
 class NamedPart:
     """A part of a metric that PromQL queries by its own name, such as the `_bucket` series of a histogram.
@@ -77,14 +85,16 @@ async def read_catalogue(reader: Reader, names: Collection[str] | None = None) -
     return [_entry(row) for row in await _read_rows(reader, _CATALOGUE, names, points_from=yesterday)]
 
 
-async def read_versions(reader: Reader, names: Collection[str] | None, points_from: int) -> dict[Metric, int]:
+async def read_versions(reader: Reader, names: Collection[str] | None, points_from: int) -> dict[Metric, Version]:
     """Return the metrics, each with the version of its series. names: see `read_catalogue`.
 
-    The version is the sum of the IDs of the series that have data points since `points_from` (unix milliseconds).
-    IDs are hashes, so it changes when a series appears or disappears, but not with each data point.
+    points_from: only series with data points since then count, in unix milliseconds.
     """
     rows = await _read_rows(reader, _VERSIONS, names, points_from=points_from)
-    return {metric_of(row): row["version"] for row in sorted(rows, key=lambda row: tuple(row.values()))}
+    return {
+        metric_of(row): Version(row["version"], row["starts"])
+        for row in sorted(rows, key=lambda row: tuple(row.values()))
+    }
 
 
 def named_parts(metrics: Collection[Metric]) -> Iterator[NamedPart]:

@@ -7,6 +7,7 @@ from hashlib import blake2b
 import numpy as np
 from numpy.typing import NDArray
 
+from spanhouse_query.metrics.clickhouse.catalogue import Version
 from spanhouse_query.metrics.clickhouse.matchers import HAS_RESOURCE, SeriesConditions
 from spanhouse_query.metrics.clickhouse.recent_series import HAS_POINTS
 from spanhouse_query.metrics.series.metric import Metric
@@ -50,7 +51,7 @@ class SeriesSearch:
     cache: TenantCache
     points_from: int
     limit: int
-    versions: Mapping[Metric, int]
+    versions: Mapping[Metric, Version]
 
     async def find(self, metrics: Sequence[str], conditions: SeriesConditions) -> SeriesIds:
         """Return the series of the metrics with these stored names that satisfy the conditions."""
@@ -59,7 +60,7 @@ class SeriesSearch:
             return "series", tuple(metrics), conditions.key, self.limit, version % 2**64
 
         names = set(metrics)
-        versions = [version for metric, version in self.versions.items() if metric.name in names]
+        versions = [version.series for metric, version in self.versions.items() if metric.name in names]
         if versions and (cached := self.cache.get(key(sum(versions)), SeriesIds)) is not None:
             return cached
         # A resource is stored shortly after its first series, which no condition on resources matches until then.

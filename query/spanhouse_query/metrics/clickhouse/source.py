@@ -7,7 +7,7 @@ from functools import partial
 from anyio import to_thread
 from spanhouse_runtime.units import MILLISECOND_NS
 
-from spanhouse_query.metrics.clickhouse.catalogue import NamedPart, named_parts, read_catalogue, read_versions
+from spanhouse_query.metrics.clickhouse.catalogue import NamedPart, Version, named_parts, read_catalogue, read_versions
 from spanhouse_query.metrics.clickhouse.evaluation import Evaluation, split_into_batches
 from spanhouse_query.metrics.clickhouse.exemplars import read_exemplars
 from spanhouse_query.metrics.clickhouse.hour_cache import HourCache, is_cacheable
@@ -16,6 +16,7 @@ from spanhouse_query.metrics.clickhouse.points.evaluation import INSTANT_FUNCTIO
 from spanhouse_query.metrics.clickhouse.recent_series import points_from
 from spanhouse_query.metrics.clickhouse.selection import select_parts, select_series
 from spanhouse_query.metrics.clickhouse.series_ids import SeriesSearch
+from spanhouse_query.metrics.clickhouse.shared_series import mark_shared
 from spanhouse_query.metrics.clickhouse.tier_coverage import lacks_points, list_resolutions, points_per_series
 from spanhouse_query.metrics.identity.identities import Identities
 from spanhouse_query.metrics.identity.learning import read_identities
@@ -64,7 +65,7 @@ class StoredMetrics:
         self._budget = budget or Budget()
         self._cache = cache
         self._identities: Identities | None = None
-        self._versions: dict[tuple[str, int], Mapping[Metric, int]] = {}
+        self._versions: dict[tuple[str, int], Mapping[Metric, Version]] = {}
 
     async def catalogue(self) -> Sequence[CatalogueEntry]:
         return await read_catalogue(self._reader)
@@ -90,7 +91,7 @@ class StoredMetrics:
         self._identities = identities
         if start < self._reader.minutes_start and any(s.metric.type == "summary" for s in selection.series):
             self._reader.note_expiry("summaries", start * MILLISECOND_NS)
-        return selection
+        return await mark_shared(self._reader, selection, start, end, tuple(versions.values()) or None)
 
     async def names(self, selector: Selector) -> set[str]:
         """Return the Prometheus names of the stored metrics that a selector can match, and possibly of others."""
@@ -171,7 +172,7 @@ class StoredMetrics:
                 for part in await select_parts(self._reader, parts, matchers):
                     add_warning(describe_refusal(part.metric.name, refusals[part.metric.name]))
 
-    async def _read_versions(self, selector: Selector, since: int) -> Mapping[Metric, int]:
+    async def _read_versions(self, selector: Selector, since: int) -> Mapping[Metric, Version]:
         name = selector.metric_name
         if (name, since) not in self._versions:
             self._versions[name, since] = await read_versions(self._reader, [name] if name else None, since)

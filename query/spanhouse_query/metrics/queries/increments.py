@@ -9,12 +9,13 @@ gaps, the increment is
 - the value of a first point whose start time lies in the time range that was read;
 - unknown for other first points.
 
-Of several points with the same time the greatest counts, as in rollups: it adds its difference to the others.
+Of several points with the same time the greatest counts, as in rollups: it adds its difference to the others. The
+points of several writers are merged before these rules apply (`spanhouse_storage.writers`).
 """
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 import numpy as np
@@ -22,7 +23,7 @@ from anyio import to_thread
 from spanhouse_storage.semantics.counter_resets import CounterPoint, is_reset_sql
 
 from spanhouse_query.metrics.clickhouse.evaluation import split_into_batches
-from spanhouse_query.metrics.clickhouse.points.columns import Column, PointRange, decode_rows
+from spanhouse_query.metrics.clickhouse.points.columns import Column, PointRange, Writers, decode_rows
 from spanhouse_query.metrics.clickhouse.tier_coverage import (
     TierSlice,
     lacks_points,
@@ -258,9 +259,13 @@ class IncrementReader:
             record_tiers(self.reader, slices)
             rows = 2 * sum(part.rows_per_series for part in slices)  # rollups keep two points for each of their windows
         parts = []
-        for batch in split_into_batches(list(zip(series, group.tolist(), strict=True)), cost * rows):
+        kinds = defaultdict(list)
+        for s, number in zip(series, group.tolist(), strict=True):
+            kinds[s.metric if s.shared_since else None].append((s, number))
+        for batch in (batch for kind in kinds.values() for batch in split_into_batches(kind, cost * rows)):
             ids = [series_id for s, _ in batch for series_id in s.ids]
             points = PointRange(POINT_TABLES[self.metric.type], [self.metric.name], ids, after, self.steps.last, slices)
+            points = replace(points, writers=Writers.of([s for s, _ in batch], for_increase=True))
             parameters = {
                 **points.parameters,
                 "groups": [number for s, number in batch for _ in s.ids],

@@ -19,6 +19,7 @@ from spanhouse_query.http_api.parameters import (
     align_to_step,
 )
 from spanhouse_query.http_api.problems import invalid_parameter
+from spanhouse_query.metrics.clickhouse.shared_series import mark_shared
 from spanhouse_query.metrics.clickhouse.tier_coverage import find_resolution
 from spanhouse_query.metrics.queries.evaluation import MetricQuery, QueryResult
 from spanhouse_query.metrics.queries.grouping import Grouping, parse_grouping
@@ -161,6 +162,7 @@ class SeriesParameters(MetricParameters, RangeParameters):
         staleness = max(1, self.staleness // MILLISECOND_NS)
         since = steps.start - averaged_steps * steps.step - staleness
         selection = await select_series(context.reader, metric, self.q, self.group_by, since=since)
+        selection = await mark_shared(context.reader, selection, since, self.range.end // MILLISECOND_NS)
         if metric.type == "summary":
             context.reader.note_expiry("summaries", (steps.start - steps.step) * MILLISECOND_NS)
         await note_refusals(context.reader, [metric.name], since, self.range.end // MILLISECOND_NS)

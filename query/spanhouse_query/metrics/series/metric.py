@@ -31,6 +31,11 @@ class Metric:
         """Whether each data point of the metric reports the change since the previous data point."""
         return self.temporality == "delta"
 
+    @property
+    def is_level(self) -> bool:
+        """Whether each data point has a value that can rise and fall, and that is not added up over time."""
+        return self.type == "gauge" or (self.type == "sum" and not (self.monotonic or self.is_delta))
+
 
 @dataclass(frozen=True, slots=True)
 class CatalogueEntry:

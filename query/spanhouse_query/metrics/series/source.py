@@ -30,6 +30,7 @@ class Series:
 
     labels: all labels except `le` and `quantile`, which come from the data points. ids: IDs of the stored series that
     have these labels. resource: attributes of the OpenTelemetry resource that sent the series.
+    shared_since: for each ID that several processes write, the unix milliseconds after which they do.
     """
 
     labels: Labels
@@ -37,6 +38,7 @@ class Series:
     part: PointPart
     ids: tuple[int, ...]
     resource: Mapping[str, str] = field(default_factory=dict)
+    shared_since: Mapping[int, int] | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,11 +68,13 @@ class SeriesLayout:
             shared = row_labels.setdefault(identity(labels), labels)
             metric = series.metric
             kind = series.part, metric.type, metric.temporality, metric.monotonic, len(series.ids) == 1
-            kinds[kind].append(series if shared is series.labels else replace(series, labels=shared))
+            kinds[kind, bool(series.shared_since)].append(
+                series if shared is series.labels else replace(series, labels=shared)
+            )
         for group in kinds.values():
             group.sort(key=lambda series: (series.metric.name, series.ids))
         fingerprint = hash(
-            tuple((series.part, series.ids, identity(series.labels)) for group in kinds.values() for series in group)
+            tuple((s.part, s.ids, bool(s.shared_since), identity(s.labels)) for group in kinds.values() for s in group)
         )
         return cls(list(kinds.values()), len(row_labels), fingerprint)
 

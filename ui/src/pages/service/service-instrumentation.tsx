@@ -43,9 +43,9 @@ function Finding({ title, text, count, remedy, example_trace, example_span }: In
     <article class="card">
       <div class="card-header">
         <h2>
-          {title} <Badge>{plural(count, "span")}</Badge>
+          {title} {example_trace && <Badge>{plural(count, "span")}</Badge>}
         </h2>
-        <a href={link(`/traces/${example_trace}`, { span: example_span ?? "" })}>Example trace</a>
+        {example_trace && <a href={link(`/traces/${example_trace}`, { span: example_span ?? "" })}>Example trace</a>}
       </div>
       <div class="card-body">
         <p>{text}</p>

@@ -1,6 +1,6 @@
 """Reading of metric data points as numpy columns, without a Python object for each value."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from itertools import chain
 from typing import Any
@@ -8,12 +8,14 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 from spanhouse_runtime.units import HOUR_MS
+from spanhouse_storage.writers.merged_points import SharedPoints, View, since_sql
 
 from spanhouse_query.metrics.clickhouse.points.tier_points import tier_points_sql
 from spanhouse_query.metrics.clickhouse.tier_coverage import TierSlice
 from spanhouse_query.metrics.series.arrays import Integers
 from spanhouse_query.metrics.series.limits import Budget
 from spanhouse_query.metrics.series.samples import STALE_NAN
+from spanhouse_query.metrics.series.source import Series
 from spanhouse_query.store_access.reader import Reader
 
 # A constant would reach other shards as the text `nan`, without the bits that make it a staleness marker.
@@ -23,11 +25,31 @@ _LATEST = 4_102_444_800_000
 
 
 @dataclass(frozen=True, slots=True)
+class Writers:
+    """How to merge the points of shared series. since: unix milliseconds after which to do so, by ID."""
+
+    since: Mapping[int, int]
+    view: View
+    is_delta: bool
+
+    @classmethod
+    def of(cls, series: Sequence[Series], *, for_increase: bool) -> Writers | None:
+        """Return how to read series of one kind, or None if their stored points serve the purpose."""
+        metric = series[0].metric
+        has_increments = metric.is_delta or (for_increase and not metric.is_level)
+        if not series[0].shared_since or not (has_increments or metric.type == "sum"):
+            return None
+        since = {series_id: time for s in series for series_id, time in (s.shared_since or {}).items()}
+        return cls(since, "increments" if has_increments else "levels", metric.is_delta)
+
+
+@dataclass(frozen=True, slots=True)
 class PointRange:
     """The data points of some series in the time range (after, until], in unix milliseconds.
 
     tier_slices: parts of the time range, if rollups replace raw data points of histograms.
     delta_ids: set if rollups replace deleted points of any type; the series with delta temporality.
+    writers: set if several processes write the series.
     """
 
     table: str
@@ -37,11 +59,24 @@ class PointRange:
     until: int
     tier_slices: Sequence[TierSlice] = ()
     delta_ids: Sequence[int] | None = None
+    writers: Writers | None = None
 
     @property
     def source(self) -> str:
         """The database table that holds the data points, or an SQL subquery that replaces the table."""
-        return tier_points_sql(self.table, self.tier_slices) if self.tier_slices else self.table
+        return (
+            tier_points_sql(self.table, self.tier_slices, self._stored)
+            if self.tier_slices
+            else self._stored(self.after, self.until)
+        )
+
+    def _stored(self, after: int, until: int) -> str:
+        """Return the table or subquery with the raw data points of a time range."""
+        if self.writers is None:
+            return self.table
+        condition = "tenant = {tenant:String} AND metric IN {metrics:Array(String)} AND series IN {ids:Array(UInt64)}"
+        since, is_delta = since_sql(self.writers.since), str(self.writers.is_delta).lower()
+        return f"({SharedPoints(self.table, condition, after, until, since, is_delta).sql(self.writers.view)})"
 
     @property
     def parameters(self) -> dict[str, object]:

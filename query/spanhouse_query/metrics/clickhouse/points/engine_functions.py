@@ -89,7 +89,7 @@ def is_supported(query: WindowQuery, series: Series) -> bool:
     is_delta = series.metric.is_delta and RANGE_FUNCTIONS[query.function].compute_deltas is not None
     has_function = query.function in (_DELTA_FUNCTIONS if is_delta else _FUNCTIONS)
     in_range = query.steps.start > query.window and query.steps.last < _LATEST
-    return has_function and in_range and series.part == "value" and len(series.ids) == 1
+    return has_function and in_range and series.part == "value" and len(series.ids) == 1 and not series.shared_since
 
 
 async def evaluate_in_engine(

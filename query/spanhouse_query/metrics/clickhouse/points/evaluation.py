@@ -6,10 +6,11 @@ from dataclasses import dataclass, replace
 from anyio import to_thread
 from spanhouse_runtime.units import round_up
 
-from spanhouse_query.metrics.clickhouse.points.columns import PointRange
+from spanhouse_query.metrics.clickhouse.points.columns import PointRange, Writers
 from spanhouse_query.metrics.clickhouse.points.engine_functions import evaluate_in_engine, is_supported
 from spanhouse_query.metrics.clickhouse.points.histograms import read_histograms
 from spanhouse_query.metrics.clickhouse.points.numbers import LabeledSamples, read_numbers
+from spanhouse_query.metrics.clickhouse.shared_series import describe_shared
 from spanhouse_query.metrics.clickhouse.target_info import target_info_samples
 from spanhouse_query.metrics.clickhouse.tier_coverage import (
     TierSlice,
@@ -84,14 +85,17 @@ class PointEvaluation:
         """
         if series[0].part == "info":
             return LabeledSamples([s.labels for s in series], target_info_samples(series, after, until))
-        points = self._points(series, after, until, as_totals=as_totals)
+        points = self._points(series, after, until, for_increase=with_start_ts, as_totals=as_totals)
         return await read_numbers(
             self.reader, points, series, self.point_matchers, self.budget, with_start_ts=with_start_ts
         )
 
-    async def read_histograms(self, series: Sequence[Series], after: int, until: int) -> HistogramSamples:
+    async def read_histograms(
+        self, series: Sequence[Series], after: int, until: int, *, for_increase: bool = False
+    ) -> HistogramSamples:
         """Read the native histograms of series in the time range (after, until], in unix milliseconds."""
-        return await read_histograms(self.reader, self._points(series, after, until), series, self.budget)
+        points = self._points(series, after, until, for_increase=for_increase)
+        return await read_histograms(self.reader, points, series, self.budget)
 
     async def _evaluate_samples(self, query: WindowQuery, series: Sequence[Series]) -> Matrix:
         resolution = find_resolution(self.reader, query.steps.start - query.window)
@@ -113,27 +117,41 @@ class PointEvaluation:
     async def _apply(self, query: WindowQuery, series: Sequence[Series], until: int) -> tuple[Matrix, Samples]:
         """Read the samples up to a time, and return the results of a function with them. Both have the same rows."""
         after, deltas = query.steps.start - query.window, series[0].metric.is_delta
-        if series[0].part == "histogram":
-            native = await self.read_histograms(series, after, until)
-            labels = [s.labels for s in series]
-            matrix = await to_thread.run_sync(lambda: _evaluate_histograms(query, labels, native, deltas=deltas))
-            return matrix, native.samples
         uses_start_ts = RANGE_FUNCTIONS[query.function].uses_start_ts
+        is_raw = not (self.tier_slices or lacks_points(self.reader, after))
+        # Increments are deltas, whose sum needs no extrapolation. Rollups from before the overlap have none.
+        adds_increments = uses_start_ts and is_raw and bool(series[0].shared_since) and not series[0].metric.is_level
+        if adds_increments:
+            series = [replace(s, shared_since=dict.fromkeys(s.ids, 0)) for s in series]
+        adds = deltas or adds_increments
+        if series[0].part == "histogram":
+            native = await self.read_histograms(series, after, until, for_increase=uses_start_ts)
+            labels = [s.labels for s in series]
+            matrix = await to_thread.run_sync(lambda: _evaluate_histograms(query, labels, native, deltas=adds))
+            return matrix, native.samples
         numbers = await self.read_numbers(
             series, after, until, with_start_ts=uses_start_ts and not deltas, as_totals=uses_start_ts and deltas
         )
-        return await to_thread.run_sync(lambda: _evaluate_numbers(query, numbers, deltas=deltas)), numbers.samples
+        return await to_thread.run_sync(lambda: _evaluate_numbers(query, numbers, deltas=adds)), numbers.samples
 
-    def _points(self, series: Sequence[Series], after: int, until: int, *, as_totals: bool = False) -> PointRange:
+    def _points(
+        self, series: Sequence[Series], after: int, until: int, *, for_increase: bool = False, as_totals: bool = False
+    ) -> PointRange:
         metrics = sorted({s.metric.name for s in series})
         ids = [series_id for s in series for series_id in s.ids]
         table, resolution = POINT_TABLES[series[0].metric.type], find_resolution(self.reader, after)
+        writers = Writers.of(series, for_increase=for_increase)
+        is_total = series[0].shared_since and not (
+            for_increase or series[0].metric.is_level or series[0].metric.is_delta
+        )
+        if is_total and (resolution or not writers):
+            self.reader.warn(describe_shared(series[0].metric.name, "so only their increases add up"))
         if self.tier_slices or resolution is None or not has_rollups(series[0]):
-            return PointRange(table, metrics, ids, after, until, self.tier_slices)
+            return PointRange(table, metrics, ids, after, until, self.tier_slices, writers=writers)
         # The rollup has the first and the last point of each window, also of the one that contains `until`.
         slices = replace_deleted(self.reader, [TierSlice(None, after, round_up(until, resolution.window))])
         record_tiers(self.reader, slices)
-        return PointRange(table, metrics, ids, after, until, slices, ids if as_totals else ())
+        return PointRange(table, metrics, ids, after, until, slices, ids if as_totals else (), writers)
 
 
 def _evaluate_numbers(query: WindowQuery, numbers: LabeledSamples, *, deltas: bool) -> Matrix:

@@ -4,7 +4,7 @@ Rollups of histograms keep only the data points between which `rate` and `increa
 their rows are read like raw data points.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 
 from spanhouse_query.metrics.clickhouse.tier_coverage import TierSlice
 from spanhouse_query.metrics.series.source import Series
@@ -36,17 +36,18 @@ def can_use_histogram_points(series: Series, query: WindowQuery) -> bool:
     return series.metric.type in ("histogram", "exponential_histogram") and query.function in ("rate", "increase")
 
 
-def tier_points_sql(table: str, slices: Sequence[TierSlice]) -> str:
+def tier_points_sql(table: str, slices: Sequence[TierSlice], raw_points: Callable[[int, int], str]) -> str:
     """Return an SQL subquery that replaces a table of data points, and reads rollups where they exist.
 
     Its column `points` is the number of data points that a row of a histogram stands for, itself included.
+    raw_points: returns the source of the data points between two times.
     """
-    return f"({' UNION ALL '.join(_slice_sql(table, part) for part in slices)})"
+    return f"({' UNION ALL '.join(_slice_sql(table, part, raw_points) for part in slices)})"
 
 
-def _slice_sql(table: str, part: TierSlice) -> str:
+def _slice_sql(table: str, part: TierSlice, raw_points: Callable[[int, int], str]) -> str:
     first, last = (f"fromUnixTimestamp64Milli({at}::Int64, 'UTC')" for at in (part.after, part.until))
-    source = f"{table}{part.tier.table_suffix}" if part.tier else table
+    source = f"{table}{part.tier.table_suffix}" if part.tier else raw_points(part.after, part.until)
     if part.tier and table == "metric_numbers":
         return _NUMBERS.format(table=source, condition=_CONDITION, first=first, last=last)
     condition = f"{_CONDITION} AND ts > {first} AND ts <= {last}"

@@ -13,6 +13,7 @@ from spanhouse_query.metrics.clickhouse.points.columns import START_TS, TS, VALU
 from spanhouse_query.metrics.clickhouse.tier_coverage import TierSlice
 from spanhouse_query.metrics.clickhouse.tiers.reading import RowFormat, read_slices
 from spanhouse_query.metrics.series.limits import Budget
+from spanhouse_query.metrics.series.source import Series
 from spanhouse_query.store_access.reader import Reader
 
 
@@ -46,15 +47,14 @@ _AGGREGATES: Mapping[str, _Aggregate] = {
 async def read_aggregates(
     reader: Reader,
     slices: Sequence[TierSlice],
-    metrics: Sequence[str],
-    ids: Sequence[Sequence[int]],
+    series: Sequence[Series],
     names: Sequence[str],
     budget: Budget,
 ) -> NDArray[np.void]:
     """Read aggregates of metric samples, such as `count` and `sum`, from rollups and raw data points.
 
-    The result also has the columns `row` and `ts`, the timestamp of the last sample, and is sorted by both. ids: the
-    IDs of the stored series that belong to each row. names: the aggregates to read.
+    The result also has the columns `row` and `ts`, the timestamp of the last sample, and is sorted by both. Each
+    series is a row. names: the aggregates to read.
     """
     aggregates = {name: _AGGREGATES[name] for name in names}
     columns = ", ".join(
@@ -68,4 +68,4 @@ async def read_aggregates(
         point_columns=[Column(name, aggregate.point_sql, aggregate.dtype) for name, aggregate in aggregates.items()],
         tier_sql=f"SELECT {columns} FROM {{table}} FINAL WHERE {{where}}",
     )
-    return await read_slices(reader, slices, metrics, ids, row_format, budget)
+    return await read_slices(reader, slices, series, row_format, budget)

@@ -18,6 +18,9 @@ def can_use_tiers(series: Series, query: WindowQuery) -> bool:
     """Return whether rollups can answer a query for a series. Rollups of monotonic sums have no quantile sketches."""
     is_number = series.part == "value" and series.metric.type in ("gauge", "sum")
     has_sketches = query.function == _QUANTILE and not series.metric.monotonic
+    has_increments = series.shared_since and not (series.metric.is_level or series.metric.is_delta)
+    if has_increments and query.function not in ("rate", "increase"):
+        return False
     return is_number and (has_sketches or query.function in TIER_FUNCTIONS)
 
 

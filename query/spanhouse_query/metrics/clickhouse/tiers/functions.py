@@ -43,8 +43,7 @@ async def evaluate_aggregates(
     """Evaluate a PromQL range function from aggregates of samples. Series without a result are left out."""
     delta_functions = _DELTA_FUNCTIONS if series[0].metric.is_delta else {}
     function = delta_functions.get(query.function, TIER_FUNCTIONS[query.function])
-    metrics = sorted({s.metric.name for s in series})
-    aggregates = await read_aggregates(reader, slices, metrics, [s.ids for s in series], function.aggregates, budget)
+    aggregates = await read_aggregates(reader, slices, series, function.aggregates, budget)
 
     def compute() -> Matrix:
         samples = Samples(len(series), aggregates["row"], aggregates["ts"], aggregates["ts"])

@@ -62,8 +62,7 @@ async def evaluate_quantiles(
     steps = query.steps
     span = math.gcd(query.window, steps.step) if steps.count > 1 else query.window
     row_format = RowFormat(_POINT_COLUMNS, _TIER_SQL, {"last": steps.last, "span": span})
-    metrics = sorted({s.metric.name for s in series})
-    rows = await read_slices(reader, slices, metrics, [s.ids for s in series], row_format, budget)
+    rows = await read_slices(reader, slices, series, row_format, budget)
 
     def compute() -> Matrix:
         windows = Windows.over(Samples(len(series), rows["row"], rows["ts"], rows["value"]), steps, query.window)

@@ -13,11 +13,13 @@ from spanhouse_query.metrics.clickhouse.points.columns import (
     Column,
     PointRange,
     RowIndex,
+    Writers,
     decode_rows,
     read_columns,
 )
 from spanhouse_query.metrics.clickhouse.tier_coverage import TierSlice
 from spanhouse_query.metrics.series.limits import Budget
+from spanhouse_query.metrics.series.source import Series
 from spanhouse_query.store_access.reader import Reader
 
 _CONDITION = (
@@ -45,22 +47,22 @@ class RowFormat:
 async def read_slices(
     reader: Reader,
     slices: Sequence[TierSlice],
-    metrics: Sequence[str],
-    ids: Sequence[Sequence[int]],
+    series: Sequence[Series],
     row_format: RowFormat,
     budget: Budget,
 ) -> NDArray[np.void]:
     """Read each part of a time range from its rollup or from raw data points, into one structured array.
 
-    The array has the columns `row` and `ts` and those of `row_format`, and is sorted by row and timestamp. ids: the IDs
-    of the stored series that belong to each row.
+    The array has the columns `row` and `ts` and those of `row_format`, and is sorted by row and timestamp. Each series
+    is a row.
     """
     columns = [SERIES, TS, *row_format.point_columns]
-    all_ids = [series for row in ids for series in row]
+    metrics, ids = sorted({s.metric.name for s in series}), [s.ids for s in series]
+    all_ids, writers = [series_id for row in ids for series_id in row], Writers.of(series, for_increase=True)
 
     async def read(part: TierSlice) -> NDArray[np.void]:
         if part.tier is None:
-            points = PointRange("metric_numbers", metrics, all_ids, part.after, part.until)
+            points = PointRange("metric_numbers", metrics, all_ids, part.after, part.until, writers=writers)
             rows = await read_columns(reader, points, columns, budget, condition="NOT isNaN(value)")
             is_duplicate = (rows["series"][1:] == rows["series"][:-1]) & (rows["ts"][1:] == rows["ts"][:-1])
             unique: NDArray[np.void] = rows[np.append(~is_duplicate, True)[: rows.size]]

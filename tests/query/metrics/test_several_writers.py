@@ -1,0 +1,199 @@
+"""Processes with equal resources write one series. Every API gives their true total."""
+
+import random
+from dataclasses import dataclass
+from itertools import accumulate
+
+import pytest
+from opentelemetry.proto.metrics.v1.metrics_pb2 import (
+    ExponentialHistogramDataPoint,
+    HistogramDataPoint,
+    SummaryDataPoint,
+)
+from prometheus_client import CollectorRegistry
+from spanhouse_query import QueryConfig, create_app
+from spanhouse_storage import Retention
+from spanhouse_storage.tables import TTLS
+from starlette.testclient import TestClient
+
+from tests.query.metrics.ingest import feed, numbers
+from tests.query.metrics.rollup import BEGIN, DAY, HOUR, roll_up, roll_up_again
+from tests.query.service import Service
+from tests.support.effort import examples
+from tests.support.metrics import CUMULATIVE, DELTA, counter, exponential_histogram, gauge, histogram, number, summary
+from tests.support.spans import SECOND
+
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("real_clock")]
+
+FIRST, END = BEGIN + 2 * HOUR, BEGIN + DAY
+RANGE = {"from": BEGIN * SECOND, "to": END * SECOND}
+
+
+@dataclass
+class Export:
+    """What a process reports: observations of 0.5 and of 3. Times are unix milliseconds."""
+
+    start: int
+    at: int
+    small: int
+    large: int
+
+
+def create_exports(rng, *, is_delta):
+    """Return the exports of one to five writers that restart now and then, and the true numbers of observations."""
+    exports, small_total, large_total = [], 0, 0
+    for writer in range(rng.randint(1, 5)):
+        interval, start = rng.choice([15, 30, 60, 60, 170]) * 1000, FIRST * 1000 + rng.randrange(600_000)
+        for _ in range(rng.randint(1, 3)):
+            offset = rng.choice([-start % interval, rng.randrange(interval)])  # Micrometer aligns its exports
+            times = [start + 1000 + offset - 1000 * (offset > 0) + n * interval for n in range(rng.randint(2, 60))]
+            # Deltas with equal times and values could be those of a retry.
+            small, large = [writer + 5 * rng.randrange(4) for _ in times], [rng.randrange(3) * 5 for _ in times]
+            small_total, large_total = small_total + sum(small), large_total + sum(large)
+            if is_delta:
+                exports += map(Export, [start, *times], times, small, large)
+            else:
+                exports += map(Export, [start] * len(times), times, accumulate(small), accumulate(large))
+            start = times[-1] + rng.randrange(1, 300_000)
+    return exports + rng.sample(exports, len(exports) // 10), small_total, large_total
+
+
+def create_metrics(export, temporality):
+    small, large, start, at = export.small, export.large, export.start * 10**6, export.at * 10**6
+    totals = {"start_time_unix_nano": start, "time_unix_nano": at, "count": small + large, "sum": small / 2 + 3 * large}
+    explicit = histogram("wait", HistogramDataPoint(**totals, explicit_bounds=[1, 5], bucket_counts=[small, large, 0]))
+    explicit.histogram.aggregation_temporality = temporality
+    # As an SDK does, a writer lowers the scale when its values spread.
+    scale, buckets = (
+        (0, {"offset": -2, "bucket_counts": [small, 0, 0, large]})
+        if large
+        else (1, {"offset": -3, "bucket_counts": [small]})
+    )
+    exponential = exponential_histogram("size", ExponentialHistogramDataPoint(**totals, scale=scale, positive=buckets))
+    exponential.exponential_histogram.aggregation_temporality = temporality
+    orders = counter("orders", number(small + large, at=at, started=start), temporality=temporality)
+    return [orders, explicit, exponential, *([summary("pause", SummaryDataPoint(**totals))] * (temporality != DELTA))]
+
+
+def query(service, tenant, metric, aggregation, **more):
+    parameters = {"metric": metric, "aggregation": aggregation, **RANGE, **more}
+    return numbers(service.get("/api/v1/metrics/query", parameters, tenant=tenant))[()]
+
+
+def promql(service, tenant, expression, at=END):
+    answer = service.get("/prometheus/api/v1/query", {"query": expression, "time": at}, tenant=tenant)
+    (result,) = answer["data"]["result"]
+    return float(result["value"][1])
+
+
+def assert_totals(service, tenant, small, large):
+    total = small + large
+    assert query(service, tenant, "orders", "increase") == total
+    for name in ("wait", "size"):
+        assert query(service, tenant, name, "count") == total
+        assert query(service, tenant, name, "sum") == small / 2 + 3 * large
+        below, above = (query(service, tenant, name, f"p{100 * small / total + sign / 2:.1f}") for sign in (-1, 1))
+        assert below <= 1 < above, name
+    # PromQL leaves out the first point, and extrapolates.
+    for expression in ("orders_total", "wait_seconds_count", 'wait_seconds_bucket{le="5"}'):
+        assert promql(service, tenant, f"increase({expression}[1d])") == pytest.approx(total, rel=0.1), expression
+    assert promql(service, tenant, "histogram_count(increase(size_seconds[1d]))") == pytest.approx(total, rel=0.1)
+
+
+def without_points(service, tenant, period):
+    """Return a client of the store after the finer data has expired. period: the first one that remains."""
+    expired = ("points", "minutes", "hours")[: ("minutes", "hours", "days").index(period) + 1]
+    for table, ttl in TTLS.items():
+        if table.startswith("metric_") and ttl.period in expired and table != "metric_arrivals":
+            service.store.command(f"ALTER TABLE {table} DELETE WHERE tenant = '{tenant}' SETTINGS mutations_sync = 1")
+    points, minutes, hours = (DAY if name in expired else 20 * DAY for name in ("points", "minutes", "hours"))
+    config = QueryConfig(retention=Retention(spans=DAY, shorter_points=points, minutes=minutes, hours=hours))
+    return TestClient(
+        create_app(service.store, settings=config, registry=CollectorRegistry(), clock=lambda: (END + 5 * DAY) * SECOND)
+    )
+
+
+@pytest.mark.parametrize("temporality", [CUMULATIVE, DELTA], ids=["cumulative", "delta"])
+@pytest.mark.parametrize("seed", range(examples(12)))
+def test_totals_are_true_in_points_and_in_each_rollup(service, tenant, seed, temporality):
+    rng = random.Random(seed)
+    exports, small, large = create_exports(rng, is_delta=temporality == DELTA)
+    rng.shuffle(exports)
+    for part in (exports[::2], exports[1::2]):
+        metrics = [metric for export in part for metric in create_metrics(export, temporality)]
+        feed(service, tenant, {"shop": metrics}, received_at=END * SECOND)
+
+    assert_totals(service, tenant, small, large)
+    if temporality == CUMULATIVE:
+        assert query(service, tenant, "pause", "count") == small + large
+    roll_up(service, tenant)
+    assert_totals(service, tenant, small, large)
+    assert query(service, tenant, "orders", "increase", to=(FIRST + 10 * HOUR + 7) * SECOND) == small + large
+    for period in ("minutes", "hours", "days"):
+        with without_points(service, tenant, period) as client:
+            assert_totals(Service(service.store, client, service.folder), tenant, small, large)
+
+
+def replicas(name, minutes, create=counter, **options):
+    """Return a metric of two old processes, each of which counts 10 a minute."""
+    points = (
+        number(total + 10 * minute, at=(FIRST + 60 * minute + offset) * SECOND, started=(FIRST - age) * SECOND)
+        for minute in minutes
+        for age, total, offset in ((DAY, 100_000, 1), (HOUR, 5_000, 21))
+    )
+    return create(name, *points, **options)
+
+
+def test_values_from_before_the_first_export_do_not_count(service, tenant):
+    metrics = [
+        replicas("orders", range(11)),
+        replicas("open", range(11), monotonic=False),
+        replicas("heap", range(11), gauge),
+    ]
+    feed(service, tenant, {"shop": metrics}, received_at=(FIRST + 660) * SECOND)
+    end = FIRST + 660
+    window = {"from": (end - 1800) * SECOND, "to": end * SECOND}
+
+    assert query(service, tenant, "orders", "increase", **window) == 200
+    assert promql(service, tenant, "increase(orders_total[30m])", end) == 200
+    assert promql(service, tenant, "orders_total", end) == query(service, tenant, "open", "sum", **window) == 105_200
+    (warning,) = service.get("/api/v1/metrics/query", {"metric": "heap", **window}, tenant=tenant)["meta"]["warnings"]
+    assert "service.instance.id" in warning
+    assert (
+        service.get("/api/v1/metrics/query", {"metric": "orders", **window}, tenant=tenant)["meta"]["warnings"] is None
+    )
+    (finding,) = service.get("/api/v1/instrumentation", window, tenant=tenant)["findings"]
+    assert (finding["type"], finding["service"]) == ("missing_instance_id", "shop")
+
+
+def test_late_writer_makes_later_hours_roll_up_again(service, tenant):
+    orders = replicas("orders", range(180))
+    first, second = (counter("orders", *orders.sum.data_points[offset::2]) for offset in (0, 1))
+    feed(service, tenant, {"shop": [first]}, received_at=END * SECOND)
+    roll_up(service, tenant)
+    feed(service, tenant, {"shop": [counter("orders", *second.sum.data_points[:11])]}, received_at=END * SECOND)
+    roll_up_again(service, tenant, steps=2)
+
+    assert query(service, tenant, "orders", "increase") == 1790 + 100
+
+
+@pytest.mark.parametrize(
+    "start_of",
+    [
+        lambda at: 0,
+        lambda at: at,
+        lambda at: at - 90_000,
+        lambda at: BEGIN * 1000 + at % 7 // 4 * 1000,
+        lambda at: BEGIN * 1000 + at % 997,
+    ],
+    ids=["missing", "unknown", "sliding", "boot time that flips", "jitter"],
+)
+def test_one_writer_with_unsteady_start_times_is_not_shared(service, tenant, start_of):
+    times = [(FIRST + 30 * n) * 1000 for n in range(100)]
+    points = [number(500 + n, at=at * 10**6, started=start_of(at) * 10**6) for n, at in enumerate(times)]
+    feed(service, tenant, {"shop": [counter("orders", *points)]}, received_at=END * SECOND)
+    window = {"from": FIRST * SECOND, "to": (FIRST + HOUR) * SECOND}
+
+    assert query(service, tenant, "orders", "increase", **window) == 99
+    roll_up(service, tenant)
+    assert service.store.rows(f"SELECT 1 FROM metric_writers WHERE tenant = '{tenant}'") == []
