@@ -8,7 +8,8 @@ starts before another has ended, they belong to different writers:
     09:30   10:00 = 5,000     10:01 = 5,010
 
 Some senders compute their start time anew for each point, from a clock that jitters. So lives of one point alone prove
-nothing, and lives that start almost together only count if their values cannot be those of one counter.
+nothing. Lives that start almost together only count if their values cannot be those of one counter, or if they run side
+by side at a steady interval: the points of one writer would leave holes in each other's lives.
 
 Writers of deltas need no rule of their own, unless different points have the same time.
 """
@@ -27,7 +28,9 @@ _AMOUNTS = {
 # A life is the tuple of its start, its first and its last point, and each point that of its time and amount.
 _IS_DISORDERED = """arrayExists(
     (x, y) -> x.1 = y.1 OR is_counter AND (x.1 - y.1) * (x.2 - y.2) < 0, [a.2, a.2, a.3, a.3], [b.2, b.3, b.2, b.3])"""
-_OVERLAPS = f"a.1 != b.1 AND a.1 < b.3.1 AND b.1 < a.3.1 AND (abs(a.1 - b.1) > {_JITTER_MS} OR {_IS_DISORDERED})"
+_IS_STEADY = "length(gaps) >= 2 * length(lives) AND arrayMax(gaps) < 1.5 * arrayReduce('medianExact', gaps)"
+_OVERLAPS = f"""a.1 != b.1 AND a.1 < b.3.1 AND b.1 < a.3.1
+    AND (abs(a.1 - b.1) > {_JITTER_MS} OR {_IS_DISORDERED} OR is_steady AND a.2.1 < b.3.1 AND b.2.1 < a.3.1)"""
 
 
 def overlapping_lives_sql(table: str, condition: str, is_counter: str) -> str:
@@ -40,6 +43,7 @@ SELECT metric, series, intDiv(arrayMin(overlaps) - 1, {HOUR_MS}) * {HOUR_MS} AS 
 FROM
 (
     SELECT metric, series, {is_counter} AS is_counter, groupArray((start, opening, closing)) AS lives,
+        groupArrayArray(own_gaps) AS gaps, {_IS_STEADY} AS is_steady,
         arrayFlatten(arrayMap(
             a -> arrayMap(b -> greatest(a.2.1, b.2.1), arrayFilter(b -> {_OVERLAPS}, lives)),
             arrayFilter(a -> a.2.1 < a.3.1, lives))) AS overlaps
@@ -47,7 +51,8 @@ FROM
     (
         SELECT metric, series, toUnixTimestamp64Milli(started) AS start,
             (toUnixTimestamp64Milli(min(ts)), argMin({_AMOUNTS[table]}, ts)) AS opening,
-            (toUnixTimestamp64Milli(max(ts)), argMax({_AMOUNTS[table]}, ts)) AS closing
+            (toUnixTimestamp64Milli(max(ts)), argMax({_AMOUNTS[table]}, ts)) AS closing,
+            arrayPopFront(arrayDifference(arraySort(groupUniqArray(toUnixTimestamp64Milli(ts))))) AS own_gaps
         FROM {table} WHERE {condition} AND start > 0 AND started < ts AND NOT bitTest(flags, 0)
         GROUP BY metric, series, start
     )

@@ -166,6 +166,14 @@ def test_values_from_before_the_first_export_do_not_count(service, tenant):
     assert (finding["type"], finding["service"]) == ("missing_instance_id", "shop")
 
 
+def test_writers_that_start_together_and_count_alike_add_up(service, tenant):
+    starts = [FIRST * SECOND + lag * 10**6 for lag in (3, 5, 40)]
+    points = [number(20 * n, at=start + 60 * n * SECOND, started=start) for start in starts for n in range(1, 5)]
+    feed(service, tenant, {"shop": [counter("orders", *points)]}, received_at=END * SECOND)
+
+    assert query(service, tenant, "orders", "increase") == 3 * 80
+
+
 def test_late_writer_makes_later_hours_roll_up_again(service, tenant):
     orders = replicas("orders", range(180))
     first, second = (counter("orders", *orders.sum.data_points[offset::2]) for offset in (0, 1))
@@ -184,9 +192,11 @@ def test_late_writer_makes_later_hours_roll_up_again(service, tenant):
         lambda at: at,
         lambda at: at - 90_000,
         lambda at: BEGIN * 1000 + at % 7 // 4 * 1000,
+        lambda at: BEGIN * 1000 + (at > (FIRST + 900) * 1000) * 1000,
         lambda at: BEGIN * 1000 + at % 997,
+        lambda at: BEGIN * 1000 + random.Random(at - FIRST * 1000).randrange(20),
     ],
-    ids=["missing", "unknown", "sliding", "boot time that flips", "jitter"],
+    ids=["missing", "unknown", "sliding", "boot time that flips", "boot time that moves", "jitter", "small jitter"],
 )
 def test_one_writer_with_unsteady_start_times_is_not_shared(service, tenant, start_of):
     times = [(FIRST + 30 * n) * 1000 for n in range(100)]
