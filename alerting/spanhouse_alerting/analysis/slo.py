@@ -51,8 +51,7 @@ class Slo(AlertingAnalysis):
 
     It counts the requests of `service`, or only those of an `operation`, which is their name or that of their spans.
     Without `environment`, all environments count together. Requests are bad if they fail or take longer than
-    `faster_than` (seconds, to within 2 %). A request that does both counts twice, because rollups of durations have no
-    status. Alternatively, `errors` and `total` name counters in PromQL.
+    `faster_than` (seconds, to within 2 %). Alternatively, `errors` and `total` name counters in PromQL.
 
     The test of significance takes a sampled span for all that it represents, so it is too lenient with few of them.
 
@@ -124,9 +123,9 @@ class Slo(AlertingAnalysis):
         errors = f"({self._sum('spanhouse_service_requests_total', window, _HAS_FAILED)} or vector(0))"
         total = f"({self._sum('spanhouse_service_requests_total', window)} or vector(0))"
         if self.faster_than:
-            durations = self._sum("spanhouse_service_request_seconds", window)
-            slow = f"histogram_fraction({self.faster_than!r}, +Inf, {durations}) * histogram_count({durations})"
-            errors = f"clamp_max({errors} + ({slow} > 0 or vector(0)), scalar({total}))"
+            slow = self._count_slow("spanhouse_service_request_seconds", window)
+            both = self._count_slow("spanhouse_service_request_failed_seconds", window)
+            errors = f"clamp_max({errors} + {slow} - {both}, scalar({total}))"
         return errors, total
 
     def rule_group(self) -> RuleGroup:
@@ -169,6 +168,11 @@ class Slo(AlertingAnalysis):
             values={"total": total, "errors": errors, "remaining": remaining},
         )
         return Result([finding], [*step_samples("slo:budget_remaining", self.series_labels, step, remaining)])
+
+    def _count_slow(self, metric: str, window: str) -> str:
+        durations = self._sum(metric, window)
+        slow = f"histogram_fraction({self.faster_than!r}, +Inf, {durations}) * histogram_count({durations})"
+        return f"({slow} > 0 or vector(0))"
 
     def _sum(self, metric: str, window: str, *others: str) -> str:
         """Return PromQL for the increase of the selected requests. `operation` is their span name or their own."""

@@ -208,6 +208,7 @@ SETTINGS non_replicated_deduplication_window = 10000, min_level_for_wide_part = 
 --   client_errors   SERVER spans by HTTP status from 400 to 499. A gRPC status counts as its HTTP equivalent
 --   buckets         an exponential histogram of nanoseconds: bucket i has (2^(i/32), 2^((i+1)/32)], and -32768 the zeros
 --                   (ADR 4). A duration counts as 30 days at most, so that one wrong clock does not outweigh all others
+--   failed_buckets  the part of buckets with all three kinds of errors. Rows from before schema 43 have none
 --   request         the name of the request, or empty if that is the name of its span
 --   declared        spans that a user has declared to be requests, so that their method is no unmarked stream
 CREATE TABLE red_1m
@@ -236,7 +237,8 @@ CREATE TABLE red_1m
     graphql_errors SimpleAggregateFunction(sum, Float64),
     entry_type Enum8('unknown' = 0, 'none' = 1, 'root' = 2, 'remote' = 3, 'local' = 4, 'step' = 5, 'nested' = 6, 'repeated' = 7),
     implied_errors SimpleAggregateFunction(sum, Float64),
-    declared SimpleAggregateFunction(sum, UInt64)
+    declared SimpleAggregateFunction(sum, UInt64),
+    failed_buckets SimpleAggregateFunction(sumMap, Map(Int16, Float64))
 )
 ENGINE = AggregatingMergeTree
 PARTITION BY toYYYYMM(minute)
@@ -273,7 +275,8 @@ CREATE TABLE red_1h
     graphql_errors SimpleAggregateFunction(sum, Float64),
     entry_type Enum8('unknown' = 0, 'none' = 1, 'root' = 2, 'remote' = 3, 'local' = 4, 'step' = 5, 'nested' = 6, 'repeated' = 7),
     implied_errors SimpleAggregateFunction(sum, Float64),
-    declared SimpleAggregateFunction(sum, UInt64)
+    declared SimpleAggregateFunction(sum, UInt64),
+    failed_buckets SimpleAggregateFunction(sumMap, Map(Int16, Float64))
 )
 ENGINE = AggregatingMergeTree
 PARTITION BY toYYYYMM(hour)
@@ -309,7 +312,8 @@ CREATE TABLE red_1d
     graphql_errors SimpleAggregateFunction(sum, Float64),
     entry_type Enum8('unknown' = 0, 'none' = 1, 'root' = 2, 'remote' = 3, 'local' = 4, 'step' = 5, 'nested' = 6, 'repeated' = 7),
     implied_errors SimpleAggregateFunction(sum, Float64),
-    declared SimpleAggregateFunction(sum, UInt64)
+    declared SimpleAggregateFunction(sum, UInt64),
+    failed_buckets SimpleAggregateFunction(sumMap, Map(Int16, Float64))
 )
 ENGINE = AggregatingMergeTree
 PARTITION BY toYear(day)

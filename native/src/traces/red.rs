@@ -49,6 +49,8 @@ struct Row {
     duration_max: u64,
     /// Buckets of an exponential histogram with their weights (docs/adr/0004). At first, each span has an entry.
     buckets: Vec<(i16, f64)>,
+    /// The same for the spans that have failed in any way.
+    failed_buckets: Vec<(i16, f64)>,
     first_seen: i64,
     last_seen: i64,
     /// Status codes with their weights. At first, each span with such a code has an entry.
@@ -96,6 +98,9 @@ impl<'a> Red<'a> {
         row.duration_min = row.duration_min.min(duration);
         row.duration_max = row.duration_max.max(duration);
         row.buckets.push((bucket(duration), weight));
+        if has_error_status || has_failed || span.has_mark(marks::REQUEST_FAILURE) {
+            row.failed_buckets.push((bucket(duration), weight));
+        }
         row.first_seen = row.first_seen.min(header.ts);
         row.last_seen = row.last_seen.max(header.ts);
         if span.outcome.client_error != 0 {
@@ -106,11 +111,13 @@ impl<'a> Red<'a> {
     pub fn into_block(mut self) -> Block {
         for row in self.0.values_mut() {
             merge_entries(&mut row.buckets);
+            merge_entries(&mut row.failed_buckets);
             merge_entries(&mut row.client_errors);
         }
         let (keys, rows) = sorted(&self.0);
         let (keys, rows) = (|| keys.iter(), || rows.iter());
         let buckets = || rows().flat_map(|row| &row.buckets);
+        let failed_buckets = || rows().flat_map(|row| &row.failed_buckets);
         let client_errors = || rows().flat_map(|row| &row.client_errors);
 
         let mut block = Block::new("red_1m", self.0.len());
@@ -147,6 +154,11 @@ impl<'a> Red<'a> {
         block.column("entry_type", ENTRY_TYPE).fixed(keys().map(|key| key.entry_type as u8));
         block.column("implied_errors", "Float64").fixed(rows().map(|row| row.implied_errors));
         block.column("declared", "UInt64").fixed(rows().map(|row| row.declared));
+        block
+            .column("failed_buckets", "Map(Int16, Float64)")
+            .offsets(rows().map(|row| row.failed_buckets.len()))
+            .fixed(failed_buckets().map(|bucket| bucket.0))
+            .fixed(failed_buckets().map(|bucket| bucket.1));
         block
     }
 }

@@ -6,6 +6,9 @@ and is wrong if consumers share the messages or each get all of them. Wait times
 - If messages wait briefly, the backlog is their rate times the wait time (Little's law).
 - Otherwise it changes by the difference, for the consumer with the longest wait time. It never exceeds the messages
   that were sent since those that this consumer now receives.
+- The first such backlog follows from the median message of its step. It was received in the middle of the step, and
+  sent one wait time earlier. With 2 messages a second and a wait of 90 s, 240 were sent after it until the end of the
+  minute, and 60 received. So 180 wait.
 """
 
 import math
@@ -46,6 +49,7 @@ def estimate_backlog(flow: Flow, timeline: Timeline, now: int) -> Floats:
     starts = np.array(timeline.starts, np.float64)
     lengths = np.minimum(timeline.step, now - starts)
     waits, received = _slowest_consumer(flow)
+    edges, sent_before = np.append(starts, starts[-1:] + lengths[-1:]), np.append(0, np.cumsum(flow.sent))
     estimates = np.full(len(starts), np.nan)
     backlog, unreceived, is_brief = math.nan, 0.0, False
     for step in np.flatnonzero(lengths >= _MIN_ELAPSED).tolist():
@@ -60,12 +64,14 @@ def estimate_backlog(flow: Flow, timeline: Timeline, now: int) -> Floats:
         unreceived, is_brief = 0, wait < length / 4
         if is_brief or math.isnan(wait):
             backlog = sent * wait / length
-        elif (sent_in := int((starts[step] + length / 2 - wait - starts[0]) // timeline.step)) < 0:
-            backlog = math.nan  # these messages were sent before the first step
+        elif (sent_at := starts[step] + length / 2 - wait) < starts[0] + length / 2 * math.isnan(backlog):
+            backlog = math.nan  # some of these messages were sent before the first step
+        elif math.isnan(backlog):
+            done = max(np.interp(sent_at, edges, sent_before) + received[step] / 2, received[step])
+            backlog = max(0, sent_before[step + 1] - done)
         else:
-            sent_since = flow.sent[sent_in : step + 1].sum()
-            available = sent_since if math.isnan(backlog) else backlog + sent
-            backlog = min(max(0, available - received[step]), sent_since)
+            sent_since = flow.sent[int((sent_at - starts[0]) // timeline.step) : step + 1].sum()
+            backlog = min(max(0, backlog + sent - received[step]), sent_since)
         estimates[step] = backlog
     return estimates
 

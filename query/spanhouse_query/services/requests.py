@@ -23,6 +23,7 @@ _UNTIMED_VALUES = {
     "duration_min": ("duration_min", "18446744073709551615"),
     "duration_max": ("duration_max", "0"),
     "buckets": ("buckets", "map()::Map(Int16, Float64)"),
+    "failed_buckets": ("failed_buckets", "map()::Map(Int16, Float64)"),
 }
 
 SidecarsParameter = Annotated[

@@ -26,7 +26,7 @@ RED_TABLES = tuple(_TABLES.values())
 _COLUMNS = (
     "service, operation, kind, entry, spans, requests, errors, duration_sum, duration_min, duration_max, buckets, "
     "first_seen, last_seen, client_errors, environment, class, request, workload, graphql_errors, entry_type, "
-    "implied_errors"
+    "implied_errors, failed_buckets"
 )
 CLIENT_ERRORS = "arraySum(mapValues(r.client_errors))"
 """The number of 4xx responses in a row of the rollups with the alias `r`."""

@@ -42,7 +42,8 @@ def payment(provider, end, *, duration=1, declined=True):
 @pytest.mark.slow
 async def test_failed_and_slow_requests_burn_budget(tenant):
     slo = Slo(name="checkout", service=SERVICE, objective=99.9, faster_than="500ms")
-    spans = [*requests(90, duration=480), *requests(6, duration=520), *requests(4, error=True)]
+    spans = [*requests(90, duration=480), *requests(6, duration=520), *requests(1, error=True)]
+    spans += requests(3, duration=5000, error=True)  # these count once
     call = span(kind=CLIENT, start=(END - MINUTE_MS) * MILLISECOND, error=True)
     tenant.add_spans({SERVICE: [*spans, call], "other": requests(5, error=True)})
 

@@ -19,13 +19,13 @@ def test_stored_objective_has_a_budget_at_once_and_alerts_until_it_is_deleted(sh
     details = shop.get(f"{SLOS}/a/b")
 
     assert (details["source"], details["faster_than_ns"], details["labels"]) == ("api", 300_000_000, {"team": "a"})
-    assert (details["total"], details["errors"], details["remaining"]) == pytest.approx((100, 40, -39))
+    assert (details["total"], details["errors"], details["remaining"]) == pytest.approx((100, 20, -19))
     assert (preview["remaining"], preview["points"]) == (details["remaining"], details["points"])
     assert details["step_ns"] == MINUTE * MILLISECOND
-    assert sum(point["errors"] for point in details["points"]) == pytest.approx(40)
+    assert sum(point["errors"] for point in details["points"]) == pytest.approx(20)
     assert details["points"][-1]["remaining"] == details["remaining"]
     assert [slo["name"] for slo in shop.get(SLOS, {"service": SHOP})["slos"]] == ["a/b"]
-    assert shop.firing_summaries()["ErrorBudgetBurn"].startswith("a/b has used its error budget 40.0 times")
+    assert shop.firing_summaries()["ErrorBudgetBurn"].startswith("a/b has used its error budget 20.0 times")
     (group,) = shop.get("/api/v1/alerts/rules", {"search": "a/b"})["groups"]
     assert (group["file"], [rule["title"] for rule in group["rules"][-2:]]) == (
         None,

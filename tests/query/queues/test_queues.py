@@ -132,6 +132,19 @@ def test_queue_that_stopped_while_behind_is_not_ok(service):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("wait", "since"), [(90, START - 40 * MINUTE), (90, START), (200, START - 40 * MINUTE)])
+def test_steady_backlog_is_rate_times_wait(service, wait, since):
+    tenant, sent = fresh_tenant(), send("orders", every=SECOND // 2, since=since)
+    service.feed([request({"shop": sent, "worker": process("orders", sent, lambda _: wait * SECOND)})], tenant=tenant)
+    roll_up(service)
+
+    answer = get_queue(service, tenant, "orders")
+
+    waiting = [answer["queue"]["backlog"]["messages"], *answer["backlog"][0]["messages"][1:]]
+    assert waiting == pytest.approx([2 * wait] * 30, rel=0.03)
+
+
+@pytest.mark.slow
 def test_queue_is_stalled_in_a_range_without_its_consumer(service, tenant):
     queue = get_queue(service, tenant, "stalled", **{"from": END - 5 * MINUTE})["queue"]
     assert (queue["state"], queue["consumers"]) == ("stalled", [])

@@ -97,3 +97,8 @@ CREATE TABLE IF NOT EXISTS metric_writers
 ENGINE = AggregatingMergeTree
 ORDER BY (tenant, metric, series)
 SETTINGS fsync_after_insert = 1, fsync_part_directory = 1, min_compressed_bytes_to_fsync_after_merge = 1;
+
+-- The durations of failed spans.
+ALTER TABLE red_1d ADD COLUMN IF NOT EXISTS failed_buckets SimpleAggregateFunction(sumMap, Map(Int16, Float64));
+ALTER TABLE red_1h ADD COLUMN IF NOT EXISTS failed_buckets SimpleAggregateFunction(sumMap, Map(Int16, Float64));
+ALTER TABLE red_1m ADD COLUMN IF NOT EXISTS failed_buckets SimpleAggregateFunction(sumMap, Map(Int16, Float64));

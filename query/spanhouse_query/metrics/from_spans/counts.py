@@ -264,6 +264,8 @@ def spans_sql(metric: SpanMetric, selected: SpanRows, red: str, where: str) -> s
     if metric.measure == "client_errors":
         measures, keys = "code, sum(weight) AS requests", [*keys, "code"]
         each_code = " ARRAY JOIN mapKeys(client_errors) AS code, mapValues(client_errors) AS weight"
+    elif metric.measure == "failed_ns":
+        measures, where = "sumMap(r.failed_buckets) AS buckets", f"{where} AND notEmpty(r.failed_buckets)"
     return f"""
 SELECT
     {labels},
@@ -280,7 +282,7 @@ def _count_spans(
     label_names: Sequence[str], metric: SpanMetric, timeline: Timeline, columns: Columns, names: Sequence[str]
 ) -> Counts:
     status = np.zeros(len(columns["node"]), np.int64)
-    durations = None
+    durations = _read_durations(columns) if "buckets.keys" in columns else None
     if metric.measure == "spans":
         # Sums of sampled spans can differ by a rounding error.
         successes = columns["requests"] - columns["errors"]
@@ -291,14 +293,10 @@ def _count_spans(
         status, value = status[value > 0], value[value > 0]
     elif "duration_sum" in columns:
         value = columns["duration_sum"] / metric.unit_ns
+    elif durations is not None and metric.measure == "failed_ns":
+        value = durations.sums() / metric.unit_ns  # only their histogram is stored
     else:
         value = columns["timed" if metric.measure == "duration_ns" else "requests"]
-    if "buckets.keys" in columns:
-        unknown = np.zeros(len(value), np.uint64)
-        row = np.repeat(np.arange(len(value)), columns["buckets.lengths"])
-        durations = Sketches(
-            columns["rows"].astype(np.int64), unknown, unknown, row, columns["buckets.keys"], columns["buckets.values"]
-        )
     codes = columns.get("code", np.zeros_like(status))
     keys = (*(columns[name] for name in label_names), status, codes)
     series, rows = group_rows(*keys)
@@ -311,6 +309,12 @@ def _count_spans(
         for *numbers, status_code, code in zip(*(key[rows].tolist() for key in keys), strict=True)
     ]
     return Counts(labels, series, timeline.find_cells(columns["node"]), value, durations)
+
+
+def _read_durations(columns: Columns) -> Sketches:
+    rows = columns["rows"].astype(np.int64)
+    unknown, row = np.zeros(len(rows), np.uint64), np.repeat(np.arange(len(rows)), columns["buckets.lengths"])
+    return Sketches(rows, unknown, unknown, row, columns["buckets.keys"], columns["buckets.values"])
 
 
 async def _read_logs(

@@ -8,16 +8,15 @@ and SLOs read these.
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
-from typing import Literal
+from typing import Literal, get_args
 
 from spanhouse_runtime.units import MILLISECOND_NS, SECOND_NS
 
 from spanhouse_query.metrics.series.metric import Metric
 from spanhouse_query.metrics.series.source import PointPart
 
-type Measure = Literal[
-    "calls", "errors", "client_ns", "server_ns", "gap_ns", "spans", "client_errors", "duration_ns", "records", "bytes"
-]
+type CallMeasure = Literal["calls", "errors", "client_ns", "server_ns", "gap_ns"]
+type Measure = CallMeasure | Literal["spans", "client_errors", "duration_ns", "failed_ns", "records", "bytes"]
 type Signal = Literal["traces", "logs"]
 RESERVED_PREFIX = "spanhouse_service_"
 _CONNECTOR = "traces_span_metrics"
@@ -40,7 +39,7 @@ class SpanMetric:
     @property
     def is_of_calls(self) -> bool:
         """Whether the metric counts calls between services instead of spans or log records."""
-        return self.measure not in ("spans", "client_errors", "duration_ns", "records", "bytes")
+        return self.measure in get_args(CallMeasure.__value__)
 
     @property
     def is_reserved(self) -> bool:
@@ -78,11 +77,15 @@ def _classic_histogram(family: str, measure: Measure, text: str, unit: str = "s"
     yield SpanMetric(f"{family}_bucket", family, classic, "bucket", measure, text)
 
 
+def _native_histogram(family: str, measure: Measure, text: str) -> SpanMetric:
+    native = Metric(family, "exponential_histogram", "s", "cumulative")
+    return SpanMetric(family, family, native, "histogram", measure, text)
+
+
 def _histogram(family: str, measure: Measure, text: str) -> Iterator[SpanMetric]:
     """Yield the PromQL metrics for a classic histogram of durations, and a native one, whose name has no suffix."""
     yield from _classic_histogram(family, measure, text)
-    native = Metric(family, "exponential_histogram", "s", "cumulative")
-    yield SpanMetric(family, family, native, "histogram", measure, text)
+    yield _native_histogram(family, measure, text)
 
 
 _REQUEST = "traces_service_graph_request"
@@ -107,6 +110,7 @@ SPAN_METRICS: Mapping[str, SpanMetric] = {
         *_counter("spanhouse_service_requests", "spans", "Requests."),
         *_counter("spanhouse_service_request_client_errors", "client_errors", "Requests with a status of 400 to 499."),
         *_histogram("spanhouse_service_request_seconds", "duration_ns", "How long requests took, apart from streams."),
+        _native_histogram("spanhouse_service_request_failed_seconds", "failed_ns", "How long failed requests took."),
         *_counter("spanhouse_service_spans", "spans", "Spans, whether they are requests or not."),
         *_histogram("spanhouse_service_span_seconds", "duration_ns", "How long spans took."),
         *_counter("spanhouse_service_calls", "calls", "Calls from a client to a server."),

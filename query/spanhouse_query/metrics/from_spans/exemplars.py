@@ -166,7 +166,9 @@ async def _read_spans(
     condition, parameters = build_condition({name: f"label_{name}" for name in labels}, alternatives)
     if metric.measure == "client_errors":
         condition += " AND label_code != '0'"
-    if metric.measure == "duration_ns" and metric.is_of_requests and view:
+    if metric.measure == "failed_ns":
+        condition += f" AND {HAS_FAILED}"
+    if metric.measure in ("duration_ns", "failed_ns") and metric.is_of_requests and view:
         condition += f" AND {view.is_timed_span}"
     sql = slowest_spans_sql(labels, f"{where.sql} AND {condition}")
     rows = await context.reader.rows(sql, where.parameters | parameters, interval=interval)

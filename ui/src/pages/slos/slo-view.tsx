@@ -48,7 +48,9 @@ function Details({ slo }: { slo: SloDetailsAnswer }) {
   const { has_default: hasDefault = true, receivers } = useReceivers().data ?? {};
   const state = stateOf(slo);
   const traces = badRequestFilter(slo);
-  const [burn, allowed] = [burn_rates["1h"], total * (1 - objective / 100)];
+  const burn = burn_rates["1h"];
+  // In binary, 100 - 99.9 is slightly less than 0.1.
+  const allowed = Number(((total * (100 - objective)) / 100).toPrecision(9));
   const remove = async () => {
     navigate(link("/slos"));
     const body = bodyOf(slo, (receiver) => receivers?.some((known) => known.name === receiver) ?? true);
