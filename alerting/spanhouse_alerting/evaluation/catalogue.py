@@ -49,7 +49,8 @@ class SeriesVersion:
 class Catalogue:
     """The metrics of a tenant.
 
-    parts, series: the received metrics, and their number of recent series, by Prometheus name.
+    parts, series: the received metrics, and their number of recent series, by Prometheus name. They lack the
+    metrics that are also computed from spans, which a read of the stored series alone would leave incomplete.
     ends: for spans and log records, a time that none is later than, in unix milliseconds; 0 if there are none.
     mesh_names: the names of sidecars and of their workloads.
     """
@@ -61,14 +62,16 @@ class Catalogue:
         self.ends = ends
         series = {entry.metric: entry.series for entry in entries}
         parts = [part for part in named_parts(series) if part.prometheus not in RESERVED_NAMES]
-        self._names = {part.opentelemetry for part in parts}
+        self._received_names = {part.prometheus for part in parts}
+        self._names = self._received_names | {part.opentelemetry for part in parts}
         self._names |= {name for name, metric in SPAN_METRICS.items() if ends[metric.signal]}
         self._names |= {UNUSUAL_GAUGE} if ends["traces"] else set()
         self.parts: dict[str, list[NamedPart]] = defaultdict(list)
         self.series: Counter[str] = Counter()
         for part in parts:
-            self.parts[part.prometheus].append(part)
-            self.series[part.prometheus] += series.get(part.metric, 0)
+            if part.prometheus not in SPAN_METRICS:
+                self.parts[part.prometheus].append(part)
+                self.series[part.prometheus] += series.get(part.metric, 0)
 
     @classmethod
     async def read(cls, context: RequestContext, names: Collection[str] | None = None) -> Catalogue:
@@ -86,10 +89,10 @@ class Catalogue:
         return cls(entries, ends, roles)
 
     def __contains__(self, name: str) -> bool:
-        return name in self.parts or name in self._names
+        return name in self._names
 
     def is_from_spans(self, name: str) -> bool:
-        return name in SPAN_METRICS and name not in self.parts
+        return name in SPAN_METRICS and name not in self._received_names
 
     def source(self, context: RequestContext, name: str) -> SeriesSource:
         """Return the source of a metric, or of all metrics if the name is empty."""

@@ -16,8 +16,6 @@ from spanhouse_query.analyze.statements import ALL
 from spanhouse_query.filters import FilterError
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.problems import Problem, validation_problem
-from spanhouse_query.metrics.clickhouse import StoredMetrics
-from spanhouse_query.metrics.from_spans import SpanMetrics
 from spanhouse_query.metrics.from_spans.all_metrics import AllMetrics
 from spanhouse_query.metrics.promql import BadExpression
 from spanhouse_query.metrics.series import METRIC_NAME, Grouping, Labels, Matrix, RawSeries, Selection, Selector, Steps
@@ -52,10 +50,6 @@ class _GaugeSelection(Selection):
 
 class MetricsAndAnalyses(AllMetrics):
     """A source of all PromQL series of a tenant, and of the gauges that have no stored samples."""
-
-    def __init__(self, context: RequestContext) -> None:
-        super().__init__(StoredMetrics(context.reader, cache=context.cache), SpanMetrics(context))
-        self._context = context
 
     async def select(self, selector: Selector, start: int, end: int) -> Selection:
         if selector.metric_name in (ANALYSIS_GAUGE, UNUSUAL_GAUGE):

@@ -116,10 +116,14 @@ def test_received_metrics_hide_no_requests_from_rules_and_slos(api, feed):
     api.alerting.queries(api.tenant).store.insert_metrics(api.tenant, export.SerializeToString())
     api.request("PUT", "/api/v1/alerts/rules/Errors", {"measure": "error_rate", "threshold": 0.1})
     api.request("PUT", "/api/v1/slos/worker", {"service": "worker", "objective": 99})
+    by_tempo = f'sum(increase({names[0]}{{service="worker"}}[5m])) > 0'
+    expressions = {"Spans": by_tempo, "NoSpans": by_tempo.replace("worker", "old")}  # rules can share a read
+    rules = [{"alert": name, "expr": expr, "annotations": {"summary": name}} for name, expr in expressions.items()]
+    api.request("PUT", "/api/v1/alerts/groups/tempo", {"rules": rules})
     jobs = [request_kinds.job((api.now + 15_000) * MILLISECOND, True).spans[0] for _ in range(40)]
     feed([request({"worker": jobs})])
 
-    assert {"ServiceFailing", "Errors"} <= api.firing_summaries().keys()
+    assert {"ServiceFailing", "Errors", "Spans"} <= api.firing_summaries().keys()
     assert api.get("/api/v1/slos/worker")["errors"] == pytest.approx(40)
 
 

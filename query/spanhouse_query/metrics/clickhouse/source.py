@@ -92,20 +92,11 @@ class StoredMetrics:
             self._reader.note_expiry("summaries", start * MILLISECOND_NS)
         return selection
 
-    async def names(self, selector: Selector) -> set[str]:
-        """Return the Prometheus names of the stored metrics that a selector can match, and possibly of others."""
-        return {part.prometheus for part in named_parts(await self._read_versions(selector, 0))}
-
-    async def has_metric(self, selector: Selector, start: int) -> bool:
-        """Return whether a selector matches the Prometheus name of a stored metric of any time.
-
-        start: that of the following `select`, which needs the metrics with later points anyway. So these come first.
-        """
-        for since in (points_from(self._reader, start), 0):
-            names = [part.prometheus for part in named_parts(await self._read_versions(selector, since))]
-            if await filter_label_values(self._reader, names, METRIC_NAME, selector.alternatives):
-                return True
-        return False
+    async def names(self, selector: Selector, start: int) -> set[str]:
+        """Return the Prometheus names that a selector matches, of the metrics with points since `start`."""
+        versions = await self._read_versions(selector, points_from(self._reader, start))
+        names = [part.prometheus for part in named_parts(versions)]
+        return set(await filter_label_values(self._reader, names, METRIC_NAME, selector.alternatives))
 
     async def evaluate(self, selection: Selection, query: WindowQuery, grouping: Grouping | None = None) -> Matrix:
         layout = await to_thread.run_sync(selection.layout, None if grouping is None else grouping.key)

@@ -28,6 +28,7 @@ class SpanMetric:
     """A metric that is computed from spans, with its name in PromQL.
 
     family: the name without a suffix such as `_bucket`. measure: what the metric counts, such as calls or errors.
+    les: the finite bounds of a classic histogram, if they are not its default ones.
     """
 
     name: str
@@ -36,6 +37,7 @@ class SpanMetric:
     part: PointPart
     measure: Measure
     help: str
+    les: tuple[str, ...] = ()
 
     @property
     def is_of_calls(self) -> bool:

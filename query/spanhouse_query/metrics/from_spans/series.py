@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import cache, partial
+from functools import lru_cache, partial
 
 import numpy as np
 from numpy.typing import NDArray
@@ -43,13 +43,16 @@ _CONNECTOR_BOUNDS = tuple(
 )
 
 
-@cache
+@lru_cache(maxsize=256)
 def list_les(metric: SpanMetric) -> Sequence[str]:
     """Return the values of the label `le` of a classic histogram, ascending."""
-    return (*(number_label(float(f"{bound / metric.unit_ns:.6g}")) for bound in _bounds(metric)), "+Inf")
+    defaults = (number_label(float(f"{bound / metric.unit_ns:.6g}")) for bound in _bounds(metric))
+    return (*(metric.les or defaults), "+Inf")
 
 
 def _bounds(metric: SpanMetric) -> Sequence[float]:
+    if metric.les:
+        return [min(max(float(le) * metric.unit_ns, 1), 2**63) for le in metric.les]
     return _CONNECTOR_BOUNDS if metric.is_of_connector else _BOUNDS
 
 

@@ -1,7 +1,7 @@
 """The source of PromQL series for metrics that are computed from calls, spans and log records."""
 
 from collections import defaultdict
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 
@@ -14,6 +14,7 @@ from spanhouse_query.metrics.clickhouse.matchers import filter_label_values, fil
 from spanhouse_query.metrics.from_spans.connector import choose_measure, choose_names, warn_of_missing_labels
 from spanhouse_query.metrics.from_spans.counters import GROWTH_FUNCTIONS, RATES, windows_of
 from spanhouse_query.metrics.from_spans.counts import CountReader, Counts, needs_only_services
+from spanhouse_query.metrics.from_spans.coverage import NO_COVERAGE, Coverage
 from spanhouse_query.metrics.from_spans.definitions import SPAN_METRICS, Signal, SpanMetric
 from spanhouse_query.metrics.from_spans.exemplars import read_exemplars
 from spanhouse_query.metrics.from_spans.series import SeriesBuilder, divide_series, list_les
@@ -44,10 +45,11 @@ class SpanSeries(Series):
     """A PromQL series that is computed from spans.
 
     Until the spans are read, one object can stand for all selected series of a metric. alternatives: label matchers
-    that select the series.
+    that select the series. coverage: what is left out, because it was received.
     """
 
     alternatives: Alternatives = field(default=((),))
+    coverage: Coverage = NO_COVERAGE
 
 
 class SpanMetrics:
@@ -91,7 +93,10 @@ class SpanMetrics:
                 alternatives[name].append(tuple(matcher for matcher in matchers if matcher.name not in ignored_labels))
         return {name: alternatives[name] for name in choose_names(alternatives, selector.alternatives)}
 
-    async def select(self, selector: Selector, start: int, end: int) -> Selection:
+    async def select(
+        self, selector: Selector, start: int, end: int, coverages: Mapping[str, Coverage] | None = None
+    ) -> Selection:
+        """Return the series that match a selector. coverages: what to leave out, by the name of the metric."""
         alternatives = await self.match_metrics(selector)
         if len(alternatives) > 1:
             entries = await self.catalogue({SPAN_METRICS[name].signal for name in alternatives})
@@ -101,17 +106,18 @@ class SpanMetrics:
         for name, matchers_of_name in alternatives.items():
             metric, own = SPAN_METRICS[name], tuple(dict.fromkeys(matchers_of_name))
             self._context.reader.note_expiry(_DATA_KINDS[metric.signal], start * MILLISECOND_NS)
-            if metric.is_of_connector:
+            coverage = (coverages or {}).get(name, NO_COVERAGE)
+            if metric.is_of_connector and not coverage.periods:
                 await warn_of_missing_labels(self._context.reader, metric, own)
-            labels = await self._list_labels(metric, own, start, end) if self._lists_series else [{}]
-            series += [_build_series(metric, own, one) for one in labels]
+            labels = await self._list_labels(metric, own, coverage, start, end) if self._lists_series else [{}]
+            series += [replace(_build_series(metric, own, one), coverage=coverage) for one in labels]
         return Selection(series, selector.point_matchers)
 
     async def evaluate(self, selection: Selection, query: WindowQuery, grouping: Grouping | None = None) -> Matrix:
         if query.plain.function in RATES:  # they are not extrapolated anyway
             query = query.plain
         evaluate = partial(self._evaluate, selection, grouping)
-        has_rollups = any(metric.signal == "traces" for metric, _ in _metrics_of(selection))
+        has_rollups = any(metric.signal == "traces" for metric, _, _ in _metrics_of(selection))
         resolutions = self._timelines.resolutions if has_rollups else []
         matrices = []
         for part, resolution in split_by_resolution(query, resolutions, self._timelines.now):
@@ -123,7 +129,8 @@ class SpanMetrics:
 
     async def _evaluate(self, selection: Selection, grouping: Grouping | None, query: WindowQuery) -> Matrix:
         if query.function in GROWTH_FUNCTIONS:
-            timeline = self._timelines.for_windows(query.steps, windows_of(query))
+            edges = [edge for _, _, coverage in _metrics_of(selection) for edge in coverage.edges]
+            timeline = self._timelines.for_windows(query.steps, windows_of(query), edges)
         else:
             timeline = self._timelines.for_samples(query.steps, query.window)
         if timeline is None:
@@ -132,8 +139,9 @@ class SpanMetrics:
         sums_rates = grouping is not None and grouping.aggregation == "sum" and query.function in RATES
         key = grouping.key if grouping is not None and sums_rates else None
         parts = []
-        for metric, alternatives in _metrics_of(selection):
+        for metric, alternatives, coverage in _metrics_of(selection):
             counts = await self._read(metric, alternatives, timeline, by_service=needs_only_services(key, alternatives))
+            counts = await to_thread.run_sync(coverage.hide, counts, timeline)
             les = await self._select_les(selection, metric)
             les = les[-1:] if needs_one_bucket else les
             parts += divide_series(metric, timeline, counts, query.steps.count, les, key)
@@ -152,8 +160,9 @@ class SpanMetrics:
         if timeline is None:
             return []
         series: list[RawSeries] = []
-        for metric, alternatives in _metrics_of(selection):
+        for metric, alternatives, coverage in _metrics_of(selection):
             counts = await self._read(metric, alternatives, timeline)
+            counts = await to_thread.run_sync(coverage.hide, counts, timeline)
             les = await self._select_les(selection, metric)
             for build in divide_series(metric, timeline, counts, 1, les):
                 part = await to_thread.run_sync(build)
@@ -165,9 +174,10 @@ class SpanMetrics:
     ) -> Sequence[tuple[Series, Sequence[Exemplar]]]:
         self._context.reader.note_expiry("spans", after * MILLISECOND_NS)
         return [
-            (_build_series(metric, alternatives, labels), exemplars)
-            for metric, alternatives in _metrics_of(selection)
+            (_build_series(metric, alternatives, labels), uncovered)
+            for metric, alternatives, coverage in _metrics_of(selection)
             for labels, exemplars in await read_exemplars(self._context, metric, alternatives, after, until)
+            if (uncovered := coverage.hide_exemplars(labels, exemplars))
         ]
 
     async def _read(
@@ -187,18 +197,18 @@ class SpanMetrics:
         return [value for value in les if value in values]
 
     async def _list_labels(
-        self, metric: SpanMetric, alternatives: Alternatives, start: int, end: int
+        self, metric: SpanMetric, alternatives: Alternatives, coverage: Coverage, start: int, end: int
     ) -> Sequence[Labels]:
         """Return the labels of all calls or spans that a metric counts, even of those without durations."""
         calls = "spanhouse_service_calls_total" if metric.is_reserved else "traces_service_graph_request_total"
         counted_metric = SPAN_METRICS[calls] if metric.is_of_calls else choose_measure(metric, alternatives)
         if counted_metric.measure == "duration_ns":
             counted_metric = replace(metric, part="count")
-        key = (counted_metric.family, counted_metric.measure, alternatives, start, end)
+        key = (counted_metric.family, counted_metric.measure, alternatives, coverage, start, end)
         if key not in self._label_lists:
-            timeline = self._timelines.for_windows(Steps.at(end), [max(end - start, 1)])
+            timeline = self._timelines.for_windows(Steps.at(end), [max(end - start, 1)], coverage.edges)
             counts = await self._counts.read(counted_metric, alternatives, timeline) if timeline else None
-            self._label_lists[key] = counts.labels if counts else []
+            self._label_lists[key] = coverage.hide(counts, timeline).labels if counts and timeline else []
         return self._label_lists[key]
 
 
@@ -207,11 +217,14 @@ def _evaluate(build: SeriesBuilder, query: WindowQuery) -> Matrix:
         return build().evaluate(query)
 
 
-def _metrics_of(selection: Selection) -> list[tuple[SpanMetric, Alternatives]]:
-    """Return each selected metric with the label matchers that select its series, without duplicates."""
+def _metrics_of(selection: Selection) -> list[tuple[SpanMetric, Alternatives, Coverage]]:
+    """Return each selected metric with the label matchers that select its series, and what to leave out."""
     series = (one for one in selection.series if isinstance(one, SpanSeries))
-    pairs = dict.fromkeys((one.labels[METRIC_NAME], one.alternatives) for one in series)
-    return [(SPAN_METRICS[name], alternatives) for name, alternatives in pairs]
+    distinct = dict.fromkeys((one.labels[METRIC_NAME], one.alternatives, one.coverage) for one in series)
+    return [
+        (replace(SPAN_METRICS[name], les=coverage.les), alternatives, coverage)
+        for name, alternatives, coverage in distinct
+    ]
 
 
 def _build_series(metric: SpanMetric, alternatives: Alternatives, labels: Labels) -> SpanSeries:

@@ -95,13 +95,15 @@ class TimelineBuilder:
     def resolutions(self) -> list[Resolution]:
         return [Resolution("day", DAY_MS, self.hours_since), Resolution("hour", HOUR_MS, self.minutes_since)]
 
-    def for_windows(self, steps: Steps, windows: Sequence[int]) -> Timeline | None:
+    def for_windows(self, steps: Steps, windows: Sequence[int], edges: Sequence[int] = ()) -> Timeline | None:
         """Return a timeline with boundaries at both ends of each time window of a query.
 
-        Return None if the windows are out of range. windows: lengths of the windows in milliseconds.
+        Return None if the windows are out of range. windows: lengths of the windows in milliseconds. edges: further
+        boundaries, of which those within the windows are used.
         """
         ends = steps.instants
-        return self._build(np.concatenate([ends, *(ends - window for window in windows)]), steps.last)
+        inner = [edge for edge in edges if steps.start - max(windows) < edge < steps.last]
+        return self._build(np.concatenate([ends, inner, *(ends - window for window in windows)]), steps.last)
 
     def for_samples(self, steps: Steps, window: int) -> Timeline | None:
         """Return a timeline with an interval for each minute in the time windows of a query.

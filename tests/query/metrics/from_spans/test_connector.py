@@ -32,7 +32,7 @@ def list_names(service, tenant, selector):
 
 
 def receive(service, tenant, name):
-    point = number(7.0, {"service.name": "legacy"}, at=START + MINUTE)
+    point = number(7.0, {"service.name": "cart"}, at=START + MINUTE)
     feed(service, tenant, {"collector": [counter(name, point, unit="")]})
 
 
@@ -110,12 +110,12 @@ def test_selector_gets_the_series_only_by_name_and_only_once(service, tenant, se
     assert list_names(service, tenant, selector) == names
 
 
-def test_received_series_replace_the_computed_ones(service, tenant):
+def test_received_series_replace_the_computed_ones_of_their_service(service, tenant):
     receive(service, tenant, "traces.span.metrics.calls")
 
     for selector in (CALLS, f'{{__name__=~".*{CALLS}"}}'):
-        assert query_number(service, tenant, f"sum({selector})", 2) == 7
-    assert query_instant(service, tenant, f'{CALLS}{{service_name="cart"}}', 2) == []
+        assert query_number(service, tenant, f"sum({selector})", 2) == 7 + 1
+    assert query_number(service, tenant, f'{CALLS}{{service_name="cart"}}', 2) == 7
     answer = service.get(f"{API}/query", {"query": f'{CALLS}{{http_route="/"}}', "time": at(2)}, tenant=tenant)
     assert "warnings" not in answer
 
@@ -123,7 +123,7 @@ def test_received_series_replace_the_computed_ones(service, tenant):
 def test_received_series_of_an_older_connector_are_not_counted_twice(service, tenant):
     receive(service, tenant, "calls")
 
-    assert query_number(service, tenant, f'sum({{__name__=~"calls_total|{CALLS}"}})', 2) == 7
+    assert query_number(service, tenant, f'sum({{__name__=~"calls_total|{CALLS}"}})', 2) == 7 + 1
     assert query_number(service, tenant, f"sum(increase({CALLS}[2m]))", 2) == 4
 
 

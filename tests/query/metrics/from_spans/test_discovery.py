@@ -134,15 +134,21 @@ def test_exemplars_of_spans_are_the_slowest_of_each_minute(service, tenant):
 
 
 @pytest.mark.slow
-def test_received_metrics_replace_those_from_spans(service, tenant):
-    point = number(7.0, {"client": "a", "server": "b"}, at=START + 2 * MINUTE)
-    feed(service, tenant, {"generator": [counter("traces_service_graph_request", point, unit="")]})
+def test_received_metrics_replace_the_calls_of_their_clients(service, tenant):
+    def receive(client):
+        points = [number(7.0, {"client": client, "server": "b"}, at=START + minute * MINUTE) for minute in (1, 3)]
+        feed(service, tenant, {"generator": [counter("traces_service_graph_request", *points, unit="")]})
 
-    assert query_number(service, tenant, TOTAL, 3) == 7
-    assert {series["client"] for series in get_data(service, tenant, "/series", **{"match[]": TOTAL})} == {"a"}
+    receive("a")
+    assert query_number(service, tenant, f'{TOTAL}{{client="web"}}', 3) == 9
+
+    receive("web")
+    assert query_number(service, tenant, f'{TOTAL}{{client="web"}}', 3) == 7
+    assert {series["server"] for series in get_data(service, tenant, "/series", **{"match[]": TOTAL})} == {"b"}
     both = query_instant(service, tenant, '{__name__=~"traces_service_graph_request(_failed)?_total"}', 3)
     assert {(series["metric"]["__name__"], series["metric"]["client"]) for series in both} == {
         (TOTAL, "a"),
+        (TOTAL, "web"),
         ("traces_service_graph_request_failed_total", "web"),
     }
     sums = '{__name__=~"traces_service_graph_request(_failed)?_total"}'
