@@ -155,3 +155,29 @@ def test_page_names_the_service_that_loses_series(browser, tmp_path):
 
         expect(page.get_by_text("It accepts no new series from cart.")).to_be_visible()
         expect(page.get_by_text("carts has reached the limit max_series")).to_have_count(2)
+
+
+def test_all_groups_are_shown_or_a_note_leads_to_them(server: RunningServer, session: BrowserSession) -> None:
+    points = [number(float(index), {"shelf": f"s{index % 12}!", "box": f"b{index}!"}) for index in range(30)]
+    server.export(metrics_request({"store": [gauge("items", *points)]}), "groups")
+    eventually(lambda: server.get_json("/api/v1/metrics", "groups")["metrics"])
+    note = session.page.get_by_text("Only the first")
+
+    page = session.open("/metric?tenant=groups&name=items&group_by=point.shelf")
+    expect(page.get_by_role("listitem").filter(has_text="!")).to_have_count(12)
+    expect(note).to_be_hidden()
+
+    page.get_by_role("combobox", name="Group by", exact=True).select_option(label="box")
+    expect(note).to_contain_text("Only the first 20 groups")
+    page.get_by_role("link", name="Show up to 100").click()
+    expect(page.get_by_role("listitem").filter(has_text="!")).to_have_count(30)
+    expect(note).to_be_hidden()
+
+    panel = {"type": "metric", "metric": "items", "group_by": "point.shelf"}
+    created = page.request.post(
+        f"{session.url}/api/v1/dashboards",
+        data={"name": "Items", "panels": [panel]},
+        headers={"X-Scope-OrgID": "groups"},
+    )
+    session.open(f"/dashboards/{created.json()['id']}?tenant=groups")
+    expect(note).to_have_text("Only the first 8 groups")

@@ -15,12 +15,17 @@ import { range, selectTimeRange } from "../../state/range";
 import { Name } from "../../components/name";
 import { ErrorNotice, QueryContent } from "../../components/query-content";
 import { InlineSelect } from "../../components/select";
-import { parameter, setParameters } from "../../state/location";
+import { linkHere, parameter, setParameters } from "../../state/location";
 import { BaselineCharts } from "./baseline-charts";
 import { metricLines, withoutNegativeForecasts } from "./derived-series";
 import { OverTimeControls, TrendTable, comparedPeriod } from "./over-time";
 
 const PERCENTILES = ["p50", "p90", "p95", "p99"];
+const FIRST_GROUPS = 20;
+/** As many as a panel can have. */
+const MAX_GROUPS = 100;
+
+const groupLimit = () => (parameter("groups") === "more" ? MAX_GROUPS : FIRST_GROUPS);
 
 /** A metric over time. The URL selects its aggregation, grouping and filter, and what to derive from it. */
 export function MetricView({ name }: { name: string }) {
@@ -33,7 +38,7 @@ export function MetricView({ name }: { name: string }) {
     aggregation: parameter("aggregation"),
     group_by: parameter("group_by") || "service",
     q: parameter("q"),
-    limit: 8,
+    limit: groupLimit(),
   };
   const offset = comparedPeriod()?.offset;
   const query = useQuery<MetricSeries>("/api/v1/metrics/query_range", {
@@ -65,10 +70,20 @@ export function MetricView({ name }: { name: string }) {
           {(data) => <MetricChart data={data} trends={trends} />}
         </QueryContent>
       )}
+      {query.data?.meta.truncated && <MoreGroups shown={query.data.series.length} />}
       {trendQuery.error && !query.error && <ErrorNotice error={trendQuery.error} />}
       {trends && trends.trends.length > 0 && <TrendTable answer={trends} />}
       <BaselineCharts metric={name} />
     </section>
+  );
+}
+
+function MoreGroups({ shown }: { shown: number }) {
+  return (
+    <p class="notice">
+      Only the first {shown} groups are shown.{" "}
+      {groupLimit() < MAX_GROUPS ? <a href={linkHere({ groups: "more" })}>Show up to {MAX_GROUPS}</a> : "Filter the series to see others."}
+    </p>
   );
 }
 
@@ -112,6 +127,7 @@ function MetricChart({ data, trends }: { data: MetricSeries; trends: TrendAnswer
         aggregation: metric.aggregation,
         group_by: parameter("group_by") || "service",
         q: parameter("q"),
+        limit: groupLimit(),
       }}
     />
   );
