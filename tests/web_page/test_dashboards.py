@@ -142,7 +142,9 @@ def test_editor_completes_metric_names_and_reports_errors(session: BrowserSessio
     page.get_by_role("spinbutton", name="Maximum").fill("50")
     button(page, "Save").click()
     expect(page.get_by_role("dialog")).to_have_count(0)
-    assert stored_panels(page, "queries", "max") == [([{"expr": "max(room_temperature)", "legend": ""}], 50)]
+    assert stored_panels(page, "queries", "max") == [
+        ([{"expr": "max(room_temperature)", "legend": "", "instant": False, "min_step": "", "step_factor": 1}], 50)
+    ]
 
 
 def test_variables_csv_and_refresh_work_beside_a_failing_panel(session: BrowserSession, server: RunningServer) -> None:

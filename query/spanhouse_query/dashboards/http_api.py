@@ -104,6 +104,12 @@ class ImportAnswer(DashboardAnswer):
     notes: list[str] = Field(description="What was left out or changed.")
 
 
+class ImportPreview(Model):
+    """What an import of a file would change."""
+
+    notes: list[str] = Field(description="What would be left out or changed.")
+
+
 async def list_dashboards(dashboards: Dashboards, context: RequestContext, parameters: NoParameters) -> DashboardList:
     stored = [DashboardSummary(**row) for row in await dashboards.stored.select(context.reader.tenant, _SUMMARY)]
     stored.sort(key=lambda summary: (summary.name.casefold(), summary.id))
@@ -161,6 +167,14 @@ async def import_dashboard(
     return ImportAnswer(**dict(_answer(document)), notes=notes)
 
 
+async def preview_import(
+    dashboards: Dashboards, context: RequestContext, parameters: ImportParameters
+) -> ImportPreview:
+    dashboard, notes = await to_thread.run_sync(_read_file, parameters.body.root)
+    _serialize(dashboard)  # fails where the import would
+    return ImportPreview(notes=notes)
+
+
 def _read_file(file: dict[str, Any]) -> tuple[Dashboard, list[str]]:
     """Return the dashboard in a file, and notes on what was left out."""
     if is_grafana(file):
@@ -197,6 +211,7 @@ ENDPOINTS = [
     _endpoint("GET /dashboards", list_dashboards, "Dashboards, without their panels", Action.READ),
     _change("POST /dashboards", create_dashboard, "Create a dashboard"),
     _change("POST /dashboards/import", import_dashboard, "Create a dashboard from a file"),
+    _endpoint("POST /dashboards/import/preview", preview_import, "What an import would change", Action.READ),
     _endpoint("GET /dashboards/{id}", get_dashboard, "A dashboard with its revision", Action.READ),
     _change("PUT /dashboards/{id}", replace_dashboard, "Replace a dashboard, unless it has changed"),
     _change("DELETE /dashboards/{id}", delete_dashboard, "Delete a dashboard"),

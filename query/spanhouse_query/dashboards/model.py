@@ -2,7 +2,7 @@
 
 Queries, filters and titles can contain variables: `$name` or `${name}`. The web UI replaces them, and escapes each
 value for the place where it stands. It also defines `$__interval`, `$__interval_ms`, `$__rate_interval`, `$__range`,
-`$__range_s` and `$__range_ms`.
+`$__range_s` and `$__range_ms`. With `${name:raw}`, a value can be a regular expression or a part of a query.
 """
 
 from collections import Counter
@@ -16,8 +16,10 @@ from spanhouse_query.analyze.models import DEFAULT_MIN_PEOPLE, MinPeople
 
 COLUMNS = 12
 MAX_HEIGHT = 24
+MAX_NOTES = 200
 MAX_PANELS = 300
 MAX_QUERIES = 50
+MAX_STEPS = 5_000
 MAX_VARIABLES = 50
 
 Name = Annotated[str, StringConstraints(strip_whitespace=True, min_length=1, max_length=200)]
@@ -27,8 +29,9 @@ Text = Annotated[str, StringConstraints(max_length=20_000)]
 type Display = Literal["chart", "value", "table", "map"]
 Reduction = Annotated[
     Literal["last", "mean", "min", "max", "sum"],
-    Field(description="last: the value at the end of the time range. The others combine its steps."),
+    Field(description="How the values of a series in the time range become one. An instant query has only one."),
 ]
+Notes = Annotated[list[Text], Field(max_length=MAX_NOTES, description="What an import has left out or changed.")]
 
 
 class Model(BaseModel):
@@ -43,6 +46,7 @@ class BasePanel(Model):
     description: Text = ""
     width: int = Field(6, ge=1, le=COLUMNS, description="In columns.")
     height: int = Field(6, ge=1, le=MAX_HEIGHT, description="In rows of 48 pixels.")
+    notes: Notes = []
 
 
 class Query(Model):
@@ -50,10 +54,21 @@ class Query(Model):
 
     expr: Text = Field(min_length=1, description="PromQL.")
     legend: Line = Field("", description="Name of a series, with `{{label}}` for its labels. Default: all labels.")
+    instant: bool = Field(False, description="Evaluate it only at the end of the time range.")
+    min_step: Line = Field(
+        "", description="Replaces `min_interval`, and is the interval of the points that `$__rate_interval` assumes."
+    )
+    step_factor: int = Field(1, ge=1, le=100, description="Multiplies the step.")
 
 
 class PromqlSource(BasePanel):
     own_metrics: bool = Field(False, description="Query the metrics of Spanhouse itself, in the tenant `_spanhouse`.")
+    min_interval: Line = Field("", description="The shortest step and `$__interval`, such as `2m`.")
+    steps: int | None = Field(
+        None, ge=1, le=MAX_STEPS, description="About how many steps the time range has. Default: at most 240."
+    )
+    time_range: Line = Field("", description="A length that replaces that of a live time range, such as `24h`.")
+    time_shift: Line = Field("", description="How far to move the time range into the past, such as `7d`.")
 
 
 class QueryPanel(PromqlSource):
@@ -105,15 +120,17 @@ class GeomapPanel(QueryPanel):
 class Column(Query):
     """A query of a table. `legend` is the heading of its column."""
 
+    instant: bool = Field(True, description="Evaluate it only at the end of the time range.")
     unit: Line = Field("", description="Default: the unit of the panel.")
 
 
 class TablePanel(PromqlSource):
-    """Values at the end of the time range: a row for each set of labels, and a column for each label and query."""
+    """A row for each set of labels, and a column for each label and query."""
 
     type: Literal["table"] = "table"
     queries: list[Column] = Field(min_length=1, max_length=MAX_QUERIES)
     unit: Line = Field("", description="As in a PromQL panel.")
+    reduce: Reduction = "last"
 
 
 class MetricPanel(BasePanel):
@@ -243,7 +260,7 @@ Panel = Annotated[
 
 
 class Variable(Model):
-    """A value that users select above the panels, from the values of a label or from a fixed list."""
+    """A value that users select above the panels, from the values of a label or from a fixed list, or as text."""
 
     name: str = Field(pattern=r"^[A-Za-z_][A-Za-z0-9_]*$", max_length=100)
     title: Line = Field("", description="Default: the name.")
@@ -255,14 +272,15 @@ class Variable(Model):
         "or its first group.",
     )
     values: list[Line] = Field([], max_length=1_000, description="Offer these values.")
+    free_text: bool = Field(False, description="Let users type the value.")
     default: Line = Field("", description="Default: All if it is offered, else the first value.")
     include_all: bool = Field(False, description="Offer All, with which a matcher or filter accepts every value.")
     multi: bool = Field(False, description="Let users select several values.")
 
     @model_validator(mode="after")
     def _check_source(self) -> Variable:
-        if bool(self.label) == bool(self.values):
-            raise ValueError("a variable needs either label or values")
+        if bool(self.label) + bool(self.values) + self.free_text != 1:
+            raise ValueError("a variable needs either label or values, or free_text")
         return self
 
 
@@ -277,6 +295,7 @@ class Dashboard(Model):
     )
     variables: list[Variable] = Field([], max_length=MAX_VARIABLES)
     panels: list[Panel] = Field([], max_length=MAX_PANELS)
+    notes: Notes = []
 
     @model_validator(mode="after")
     def _check_names_and_assign_ids(self) -> Dashboard:

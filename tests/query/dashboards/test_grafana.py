@@ -245,6 +245,31 @@ def test_variable_with_several_values():
     assert conversion.notes == ["Variables start with the first of their selected values: “zone”."]
 
 
+def test_times_of_queries_are_kept():
+    targets = [{"expr": "a", "instant": True}, {"expr": "b", "instant": True, "range": True, "interval": "30"}]
+    [stat, day, bars], _ = converted(
+        {"type": "stat", "targets": targets, "interval": ">2m", "timeFrom": "now-24h", "timeShift": "1w"},
+        panel("stat", timeFrom="now/d", interval="$__interval"),
+        {"type": "barchart", "targets": targets[:1]},
+    )
+    assert [(query.instant, query.min_step) for query in stat.queries] == [(True, ""), (False, "30s")]
+    assert (stat.min_interval, stat.time_range, stat.time_shift, stat.notes) == ("2m", "24h", "1w", [])
+    assert (day.min_interval, day.time_range, day.notes) == ("", "", ["The time option now/d is left out."])
+    assert bars.type == "table"
+
+
+def test_values_that_grafana_does_not_escape_are_raw():
+    variables = [
+        {"type": "textbox", "name": "text", "query": "a", "current": {"value": r"\d+"}},
+        {"type": "custom", "name": "one", "query": "2..,4..|5.."},
+        {"type": "custom", "name": "many", "query": "a.b,c", "multi": True},
+    ]
+    conversion = convert(document(panel("graph", "", 'x{a=~"$text", b=~"$one", c=~"$many"}'), variables=variables))
+    text = conversion.dashboard.variables[0]
+    assert conversion.dashboard.panels[0].queries[0].expr == 'x{a=~"${text:raw}", b=~"${one:raw}", c=~"$many"}'
+    assert (text.free_text, text.default, conversion.notes) == (True, r"\d+", [])
+
+
 def test_notes_name_what_is_left_out():
     panels, notes = converted(
         panel("timeseries", "Logs", '{app="a"} |= "error"', datasource="${DS_LOGS}"),
@@ -259,7 +284,12 @@ def test_notes_name_what_is_left_out():
         __inputs=[{"name": "DS_LOGS", "type": "datasource", "pluginId": "loki"}],
         __elements={"included": {"uid": "included", "model": panel("stat", "Included")}},
     )
-    assert [each.title for each in panels] == ["Included", "Broken", "Since"]
+    assert [each.title for each in panels if each.type != "text"] == ["Included", "Broken", "Since"]
+    assert (panels[0].title, panels[0].notes) == (
+        "Logs",
+        ["It is left out, because its queries use the data source loki."],
+    )
+    assert "The transformation reduce is left out." in panels[-1].notes
     for text in (
         "the panel “Logs”: its queries use the data source loki",
         "the panel “Time”",
@@ -336,7 +366,7 @@ def geomap(**location):
 )
 def test_map_by_country_stays_a_map(fields, legend, reduction):
     (result,), notes = converted(
-        fields | defaults(unit="s") | {"targets": [{"expr": "up", "legendFormat": "{{origin}}"}]}
+        fields | defaults(unit="s") | {"targets": [{"expr": "increase(x[$__interval])", "legendFormat": "{{origin}}"}]}
     )
 
     assert (result.type, result.queries[0].legend, result.reduce, result.unit) == ("geomap", legend, reduction, "s")

@@ -33,7 +33,14 @@ OTHER_PLACEHOLDERS = {
 }
 # Paths that need an earlier writing request, or are one. tests/query/dashboards covers them.
 DOCUMENT_PATHS = {
-    f"/api/v1/{path}" for path in ("dashboards/import", "dashboards/{id}", "dashboards/{id}/export", "views/{id}")
+    f"/api/v1/{path}"
+    for path in (
+        "dashboards/import",
+        "dashboards/import/preview",
+        "dashboards/{id}",
+        "dashboards/{id}/export",
+        "views/{id}",
+    )
 }
 # These need a stored exception. tests/query/errors covers them.
 ERROR_PATHS = {f"/api/v1/errors/{{id}}{action}" for action in ("", "/resolve", "/mute", "/reopen")}

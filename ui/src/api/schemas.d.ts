@@ -191,6 +191,8 @@ export type AlertsPanel = {
     width: number;
     /** In rows of 48 pixels. */
     height: number;
+    /** What an import has left out or changed. */
+    notes: string[];
     /** discriminator enum property added by openapi-typescript */
     type: "alerts";
 };
@@ -277,6 +279,8 @@ export type AnalyzePanel = {
     width: number;
     /** In rows of 48 pixels. */
     height: number;
+    /** What an import has left out or changed. */
+    notes: string[];
     /** Default: all services. */
     service: string;
     operation: string;
@@ -809,6 +813,12 @@ export type Column = {
     expr: string;
     /** Name of a series, with `{{label}}` for its labels. Default: all labels. */
     legend: string;
+    /** Evaluate it only at the end of the time range. */
+    instant: boolean;
+    /** Replaces `min_interval`, and is the interval of the points that `$__rate_interval` assumes. */
+    min_step: string;
+    /** Multiplies the step. */
+    step_factor: number;
     /** Default: the unit of the panel. */
     unit: string;
 };
@@ -1037,6 +1047,8 @@ export type Dashboard = {
     refresh_seconds: number;
     variables: Variable[];
     panels: (PromqlPanel | GaugePanel | GeomapPanel | TablePanel | MetricPanel | LatencyPanel | HeatmapPanel | AnalyzePanel | LogsPanel | ServiceMapPanel | TopologyPanel | AlertsPanel | TextPanel)[];
+    /** What an import has left out or changed. */
+    notes: string[];
 };
 
 export type DashboardAnswer = {
@@ -1789,8 +1801,18 @@ export type GaugePanel = {
     width: number;
     /** In rows of 48 pixels. */
     height: number;
+    /** What an import has left out or changed. */
+    notes: string[];
     /** Query the metrics of Spanhouse itself, in the tenant `_spanhouse`. */
     own_metrics: boolean;
+    /** The shortest step and `$__interval`, such as `2m`. */
+    min_interval: string;
+    /** About how many steps the time range has. Default: at most 240. */
+    steps: number | null;
+    /** A length that replaces that of a live time range, such as `24h`. */
+    time_range: string;
+    /** How far to move the time range into the past, such as `7d`. */
+    time_shift: string;
     queries: Query[];
     /** Of the values: `ns`, `us`, `ms`, `s`, `min`, `h`, `By` (bytes), `%` (0 to 100), `ratio` (0 to 1, shown in percent), or any other text. It can end in `/s`. */
     unit: string;
@@ -1798,7 +1820,7 @@ export type GaugePanel = {
     type: "gauge";
     /** With an arc from min to max, or only the number. */
     display: "gauge" | "value";
-    /** last: the value at the end of the time range. The others combine its steps. */
+    /** How the values of a series in the time range become one. An instant query has only one. */
     reduce: "last" | "mean" | "min" | "max" | "sum";
     min: number;
     /** Default: 100 %, or a round number above values and thresholds. */
@@ -1815,14 +1837,24 @@ export type GeomapPanel = {
     width: number;
     /** In rows of 48 pixels. */
     height: number;
+    /** What an import has left out or changed. */
+    notes: string[];
     /** Query the metrics of Spanhouse itself, in the tenant `_spanhouse`. */
     own_metrics: boolean;
+    /** The shortest step and `$__interval`, such as `2m`. */
+    min_interval: string;
+    /** About how many steps the time range has. Default: at most 240. */
+    steps: number | null;
+    /** A length that replaces that of a live time range, such as `24h`. */
+    time_range: string;
+    /** How far to move the time range into the past, such as `7d`. */
+    time_shift: string;
     queries: Query[];
     /** Of the values: `ns`, `us`, `ms`, `s`, `min`, `h`, `By` (bytes), `%` (0 to 100), `ratio` (0 to 1, shown in percent), or any other text. It can end in `/s`. */
     unit: string;
     /** discriminator enum property added by openapi-typescript */
     type: "geomap";
-    /** last: the value at the end of the time range. The others combine its steps. */
+    /** How the values of a series in the time range become one. An instant query has only one. */
     reduce: "last" | "mean" | "min" | "max" | "sum";
 };
 
@@ -1986,6 +2018,8 @@ export type HeatmapPanel = {
     width: number;
     /** In rows of 48 pixels. */
     height: number;
+    /** What an import has left out or changed. */
+    notes: string[];
     /** Default: all services. */
     service: string;
     operation: string;
@@ -2020,6 +2054,11 @@ export type ImportAnswer = {
     can_write: boolean;
     dashboard: Dashboard;
     /** What was left out or changed. */
+    notes: string[];
+};
+
+export type ImportPreview = {
+    /** What would be left out or changed. */
     notes: string[];
 };
 
@@ -2381,6 +2420,8 @@ export type LatencyPanel = {
     width: number;
     /** In rows of 48 pixels. */
     height: number;
+    /** What an import has left out or changed. */
+    notes: string[];
     /** Default: all services. */
     service: string;
     operation: string;
@@ -2608,6 +2649,8 @@ export type LogsPanel = {
     width: number;
     /** In rows of 48 pixels. */
     height: number;
+    /** What an import has left out or changed. */
+    notes: string[];
     /** discriminator enum property added by openapi-typescript */
     type: "logs";
     /** A filter on log records. */
@@ -2908,6 +2951,8 @@ export type MetricPanel = {
     width: number;
     /** In rows of 48 pixels. */
     height: number;
+    /** What an import has left out or changed. */
+    notes: string[];
     /** discriminator enum property added by openapi-typescript */
     type: "metric";
     metric: string;
@@ -3578,8 +3623,18 @@ export type PromqlPanel = {
     width: number;
     /** In rows of 48 pixels. */
     height: number;
+    /** What an import has left out or changed. */
+    notes: string[];
     /** Query the metrics of Spanhouse itself, in the tenant `_spanhouse`. */
     own_metrics: boolean;
+    /** The shortest step and `$__interval`, such as `2m`. */
+    min_interval: string;
+    /** About how many steps the time range has. Default: at most 240. */
+    steps: number | null;
+    /** A length that replaces that of a live time range, such as `24h`. */
+    time_range: string;
+    /** How far to move the time range into the past, such as `7d`. */
+    time_shift: string;
     queries: Query[];
     /** Of the values: `ns`, `us`, `ms`, `s`, `min`, `h`, `By` (bytes), `%` (0 to 100), `ratio` (0 to 1, shown in percent), or any other text. It can end in `/s`. */
     unit: string;
@@ -3596,6 +3651,12 @@ export type Query = {
     expr: string;
     /** Name of a series, with `{{label}}` for its labels. Default: all labels. */
     legend: string;
+    /** Evaluate it only at the end of the time range. */
+    instant: boolean;
+    /** Replaces `min_interval`, and is the interval of the points that `$__rate_interval` assumes. */
+    min_step: string;
+    /** Multiplies the step. */
+    step_factor: number;
 };
 
 export type QueryPlaceAnswer = {
@@ -4184,6 +4245,8 @@ export type ServiceMapPanel = {
     width: number;
     /** In rows of 48 pixels. */
     height: number;
+    /** What an import has left out or changed. */
+    notes: string[];
     /** discriminator enum property added by openapi-typescript */
     type: "service_map";
     service: string;
@@ -4764,13 +4827,25 @@ export type TablePanel = {
     width: number;
     /** In rows of 48 pixels. */
     height: number;
+    /** What an import has left out or changed. */
+    notes: string[];
     /** Query the metrics of Spanhouse itself, in the tenant `_spanhouse`. */
     own_metrics: boolean;
+    /** The shortest step and `$__interval`, such as `2m`. */
+    min_interval: string;
+    /** About how many steps the time range has. Default: at most 240. */
+    steps: number | null;
+    /** A length that replaces that of a live time range, such as `24h`. */
+    time_range: string;
+    /** How far to move the time range into the past, such as `7d`. */
+    time_shift: string;
     /** discriminator enum property added by openapi-typescript */
     type: "table";
     queries: Column[];
     /** As in a PromQL panel. */
     unit: string;
+    /** How the values of a series in the time range become one. An instant query has only one. */
+    reduce: "last" | "mean" | "min" | "max" | "sum";
 };
 
 export type TagNames = {
@@ -4895,6 +4970,8 @@ export type TextPanel = {
     width: number;
     /** In rows of 48 pixels. */
     height: number;
+    /** What an import has left out or changed. */
+    notes: string[];
     /** discriminator enum property added by openapi-typescript */
     type: "text";
     /** Markdown: headings, lists, links, bold, italic and code. HTML stays text. */
@@ -5028,6 +5105,8 @@ export type TopologyPanel = {
     width: number;
     /** In rows of 48 pixels. */
     height: number;
+    /** What an import has left out or changed. */
+    notes: string[];
     /** discriminator enum property added by openapi-typescript */
     type: "topology";
 };
@@ -5291,6 +5370,8 @@ export type Variable = {
     pattern: string;
     /** Offer these values. */
     values: string[];
+    /** Let users type the value. */
+    free_text: boolean;
     /** Default: All if it is offered, else the first value. */
     default: string;
     /** Offer All, with which a matcher or filter accepts every value. */

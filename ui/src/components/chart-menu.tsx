@@ -82,5 +82,5 @@ function spanFilterOf(panel: PanelDraft): string | undefined {
 
 /** Return the panel for a chart whose values PromQL computes. `queries`: PromQL by the legend of its series. */
 export function promqlPanel(title: string, unit: string, queries: Readonly<Record<string, string>>): PanelDraft {
-  return { type: "promql", title, unit, queries: Object.entries(queries).map(([legend, expr]) => ({ expr, legend })) };
+  return { type: "promql", title, unit, queries: Object.entries(queries).map(([legend, expr]) => ({ expr, legend, instant: false, min_step: "", step_factor: 1 })) };
 }

@@ -9,7 +9,7 @@ from pydantic import ValidationError
 
 from spanhouse_query.dashboards.grafana.layout import Placed, place_panels
 from spanhouse_query.dashboards.grafana.node import Node
-from spanhouse_query.dashboards.grafana.notes import Notes, Unsupported, quote
+from spanhouse_query.dashboards.grafana.notes import Notes, Unsupported, describe_reason, limit_notes, quote
 from spanhouse_query.dashboards.grafana.panels import PanelConversion
 from spanhouse_query.dashboards.grafana.resources import classic_settings, place_elements
 from spanhouse_query.dashboards.grafana.variables import Variables
@@ -38,22 +38,23 @@ def is_grafana(document: Mapping[str, Any]) -> bool:
 
 def convert(document: Mapping[str, Any]) -> Conversion:
     """Return the nearest dashboard. Parts that cannot be converted are left out. Raises Problem if it is too large."""
-    source, notes = _unwrap(document), Notes()
+    source, notes, panel_notes = _unwrap(document), Notes(), Notes()
     if source["layout"]:
         placed = place_elements(source["elements"], source["layout"])
         source = classic_settings(source)
     else:
         placed = place_panels(source)
     variables = Variables(source["templating.list"], source["__inputs"], notes)
+    _note_settings(source, notes)
     dashboard = Dashboard(
         name=source["title"].text.strip()[:200] or "Imported dashboard",
         description=source["description"].text[:20_000],
         refresh_seconds=_refresh_seconds(source["refresh"].text),
         variables=list(variables.converted.values()),
-        panels=_convert_panels((_resolve_library_panel(item, source) for item in placed), variables, notes),
+        panels=_convert_panels((_resolve_library_panel(item, source) for item in placed), variables, panel_notes),
+        notes=limit_notes(notes.lines()),
     )
-    _note_settings(source, notes)
-    return Conversion(dashboard, notes.lines())
+    return Conversion(dashboard, [*panel_notes.lines(), *notes.lines()])
 
 
 def _unwrap(document: Mapping[str, Any]) -> Node:
@@ -76,12 +77,14 @@ def _convert_panels(placed: Iterable[Placed], variables: Variables, notes: Notes
     panels: list[Panel] = []
     for item in placed:
         conversion = PanelConversion(item, variables, notes)
+        if len(panels) == MAX_PANELS:
+            notes.left_out(f"the panel {conversion.subject}", f"a dashboard can have {MAX_PANELS} panels")
+            continue
         try:
-            if len(panels) == MAX_PANELS:
-                raise Unsupported(f"a dashboard can have {MAX_PANELS} panels")
             panels.append(conversion.run())
         except (Unsupported, ValidationError) as error:
             notes.left_out(f"the panel {conversion.subject}", error)
+            panels.append(conversion.placeholder(describe_reason(error)))
     return panels
 
 

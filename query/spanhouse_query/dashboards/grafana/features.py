@@ -2,8 +2,9 @@
 
 from collections.abc import Iterator
 
-from spanhouse_query.dashboards.grafana.gauges import field_defaults
+from spanhouse_query.dashboards.grafana.gauges import field_defaults, read_calculation
 from spanhouse_query.dashboards.grafana.node import Node
+from spanhouse_query.dashboards.grafana.times import is_instant
 
 _CONVERTED_FOR_COLUMNS = ("unit", "displayName")
 _IMPLIED_TRANSFORMATIONS = {
@@ -23,8 +24,7 @@ def lost_features(panel: Node, new_type: str) -> Iterator[str]:
     features = {
         "Repeated panels and rows appear once": panel["repeat"],
         "Panels and rows appear regardless of their conditions": panel["conditionalRendering.spec.items"],
-        "Time ranges and shifts of single panels are left out": panel["timeFrom"] or panel["timeShift"],
-        "Minimum intervals are left out": panel["interval"] or any(target["interval"] for target in panel["targets"]),
+        "Sums depend on the number of steps, which Grafana takes from the width": _depends_on_width(panel),
         "Value mappings are left out, so numbers are shown": defaults["mappings"] or _has_old_mappings(panel),
         "Overrides for single series are left out": overridden or panel["seriesOverrides"],
         "Links are left out": panel["links"] or defaults["links"],
@@ -55,6 +55,13 @@ def lost_features(panel: Node, new_type: str) -> Iterator[str]:
             yield "Tables show all labels and queries, in their own order"
         elif not transformation["disabled"] and name not in _IMPLIED_TRANSFORMATIONS.get(new_type, ()):
             yield f"The transformation {name} is left out"
+
+
+def _depends_on_width(panel: Node) -> bool:
+    """Return whether a panel adds up values that do not grow with the step, and has no fixed number of steps."""
+    is_sum = read_calculation(panel, lambda _: None) == "sum"
+    expressions = (target["expr"].text for target in panel["targets"] if not is_instant(target))
+    return is_sum and not panel["maxDataPoints"] and any("__interval" not in text for text in expressions)
 
 
 def _has_old_mappings(panel: Node) -> bool:

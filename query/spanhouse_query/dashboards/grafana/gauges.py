@@ -46,18 +46,23 @@ def gauge_options(panel: Node, unit: str, note: Callable[[str], None]) -> dict[s
             steps = []
         else:
             steps = [(value if value is None else low + (top - low) * value / 100, colour) for value, colour in steps]
-    calculation = (
-        panel["options.reduceOptions.calcs"] or panel["options.fieldOptions.calcs"] or panel["valueName"]
-    ).first
     thresholds = [{"value": value, "level": _level(colour)} for value, colour in steps]
     return {
         "display": "gauge" if old_gauge["show"] or panel["type"].text in ("gauge", "bargauge") else "value",
-        "reduce": convert_calculation(calculation, note),
+        "reduce": read_calculation(panel, note),
         "min": low,
         "max": high,
         # A single colour is decoration, not a judgement.
         "thresholds": thresholds if len({threshold["level"] for threshold in thresholds}) > 1 else [],
     }
+
+
+def read_calculation(panel: Node, note: Callable[[str], None]) -> str:
+    """Return how a panel makes one value of a series."""
+    calculations = panel["options.reduceOptions.calcs"] or panel["options.fieldOptions.calcs"] or panel["valueName"]
+    if len(list(calculations)) > 1:
+        note("Only the first calculation is shown")
+    return convert_calculation(calculations.first, note)
 
 
 def convert_calculation(calculation: Node, note: Callable[[str], None]) -> str:

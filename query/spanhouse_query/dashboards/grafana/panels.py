@@ -6,15 +6,21 @@ from typing import Any
 from pydantic import TypeAdapter
 
 from spanhouse_query.dashboards.grafana.features import lost_features
-from spanhouse_query.dashboards.grafana.gauges import convert_calculation, field_defaults, gauge_options
+from spanhouse_query.dashboards.grafana.gauges import (
+    convert_calculation,
+    field_defaults,
+    gauge_options,
+    read_calculation,
+)
 from spanhouse_query.dashboards.grafana.geomaps import find_calculation, find_country_legend
 from spanhouse_query.dashboards.grafana.layout import Placed
 from spanhouse_query.dashboards.grafana.node import Node
-from spanhouse_query.dashboards.grafana.notes import Notes, Unsupported, quote
+from spanhouse_query.dashboards.grafana.notes import Notes, Unsupported, limit_notes, quote
 from spanhouse_query.dashboards.grafana.tables import column_format
+from spanhouse_query.dashboards.grafana.times import is_instant, read_duration, time_options
 from spanhouse_query.dashboards.grafana.units import convert_unit
 from spanhouse_query.dashboards.grafana.variables import Variables
-from spanhouse_query.dashboards.model import COLUMNS, MAX_HEIGHT, Panel
+from spanhouse_query.dashboards.model import COLUMNS, MAX_HEIGHT, Panel, TextPanel
 from spanhouse_query.metrics.promql.errors import BadExpression
 from spanhouse_query.metrics.promql.parser import parse
 
@@ -60,18 +66,38 @@ class PanelConversion:
         if self._country_legend is not None:
             new_type = "geomap"
         elif self._type not in (*_EQUIVALENT_TYPES, "heatmap"):
+            if new_type == "promql" and all(map(is_instant, self._panel["targets"])):
+                new_type = "table"  # a line needs several times
             self._changes.append(f"Panels of the type {self._type} become {_NAMES.get(new_type, new_type)}")
-        fields = {
+        fields = self._frame(new_type) | self._content(new_type)
+        if "queries" in fields:
+            fields |= time_options(self._panel, self._variables, self._changes.append)
+        changes = [*self._changes, *lost_features(self._panel, new_type)]
+        panel = _PANEL.validate_python(fields | {"notes": limit_notes(f"{message}." for message in changes)})
+        for message in changes:
+            self._notes.changed(message, self.subject)
+        return panel
+
+    def placeholder(self, reason: str) -> Panel:
+        """Return what takes the place of a panel that cannot be converted."""
+        frame = self._frame("text")
+        return TextPanel(
+            id="",
+            title=frame["title"][:200],
+            width=frame["width"],
+            height=max(frame["height"], 2),
+            text="This panel could not be imported.",
+            notes=limit_notes([f"It is left out, because {reason}."]),
+        )
+
+    def _frame(self, new_type: str) -> dict[str, Any]:
+        return {
             "type": new_type,
             "title": self._variables.rewrite(self._panel["title"].text),
             "description": self._panel["description"].text,
             "width": min(max(self._placed.width, 1), COLUMNS),
             "height": min(max(self._placed.height, _MIN_HEIGHTS.get(new_type, 5)), MAX_HEIGHT),
         }
-        panel = _PANEL.validate_python(fields | self._content(new_type))
-        for message in [*self._changes, *lost_features(self._panel, new_type)]:
-            self._notes.changed(message, self.subject)
-        return panel
 
     def _content(self, new_type: str) -> dict[str, Any]:
         if self._type == "row":
@@ -97,7 +123,7 @@ class PanelConversion:
                     self._panel, target["refId"].text, query["legend"], len(queries) == 1
                 )
                 query.update(legend=heading, unit=self._unit(identifier) if identifier else unit)
-            return {"queries": queries}
+            return {"queries": queries, "reduce": read_calculation(self._panel, self._changes.append)}
         if self._type == "heatmap":
             return {"queries": self._heatmap_queries(queries), "unit": unit}
         return {"queries": queries, "unit": unit}
@@ -128,7 +154,7 @@ class PanelConversion:
         self._changes += [f"Queries that {reason} are left out" for reason in reasons]
         return targets
 
-    def _query(self, target: Node) -> dict[str, str]:
+    def _query(self, target: Node) -> dict[str, Any]:
         expression = self._variables.rewrite(target["expr"].text).strip()
         if undefined := self._variables.undefined(expression):
             self._changes.append(f"Queries use {undefined[0]}, which is not defined")
@@ -139,16 +165,25 @@ class PanelConversion:
                 problem = str(error).removeprefix('invalid parameter "query": ')[:200]
                 self._changes.append(f"Queries need to be corrected ({problem})")
         legend = self._variables.rewrite(target["legendFormat"].text)
-        return {"expr": expression, "legend": "" if legend == "__auto" else legend}
+        return {
+            "expr": expression,
+            "legend": "" if legend == "__auto" else legend,
+            "step_factor": int(target["intervalFactor"].number or 1),
+            "instant": is_instant(target),
+            "min_step": read_duration(target["interval"], self._variables, self._changes.append),
+        }
 
-    def _heatmap_queries(self, queries: list[dict[str, str]]) -> list[dict[str, str]]:
+    def _heatmap_queries(self, queries: list[dict[str, Any]]) -> list[dict[str, Any]]:
         expression = queries[0]["expr"]
         if len(queries) > 1 or "histogram_quantile" in expression or not _BUCKETS.search(expression):
             self._changes.append("Heat maps become line charts")
             return queries
         self._changes.append("Heat maps of histograms become charts of percentiles")
         # The line break ends a comment in the expression.
-        return [{"expr": f"histogram_quantile({n / 100}, {expression}\n)", "legend": f"p{n}"} for n in _PERCENTILES]
+        return [
+            queries[0] | {"expr": f"histogram_quantile({n / 100}, {expression}\n)", "legend": f"p{n}"}
+            for n in _PERCENTILES
+        ]
 
     def _unit_identifier(self) -> str:
         panel = self._panel

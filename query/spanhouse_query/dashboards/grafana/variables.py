@@ -21,6 +21,7 @@ _BUILT_IN = ("__interval", "__interval_ms", "__rate_interval", "__range", "__ran
 _LABEL_VALUES = re.compile(r"label_values\((?:(.*),)?([^,]*)\)", re.DOTALL)
 _QUERY_RESULT = re.compile(r"query_result\((.*)\)", re.DOTALL)
 _UNESCAPED_COMMA = re.compile(r"(?<!\\),")
+_PLAIN_VALUE = re.compile(r"[\w:, -]*")
 _ALL = "$__all"
 _MAX_REPLACED_LENGTH = 2_000
 _MAX_TOTAL_LENGTH = 8 * MAX_BODY
@@ -39,6 +40,7 @@ class Variables:
         self.converted: dict[str, Variable] = {}
         self.data_source_types: dict[str, str] = {}
         self._constants: dict[str, str] = {}
+        self._raw_names: set[str] = set()
         self._notes = notes
         self._replaced_length = 0
         for item in inputs:
@@ -66,6 +68,8 @@ class Variables:
                 if self._replaced_length > _MAX_TOTAL_LENGTH:
                     raise body_too_large(_TOO_MANY_CONSTANTS)
                 return value
+            if name in self._raw_names:
+                return f"${{{name}:raw}}"
             return (
                 f"${{{name}}}" if not reference[1] and (name in self.converted or name in _BUILT_IN) else reference[0]
             )
@@ -83,7 +87,10 @@ class Variables:
         def replace(reference: re.Match[str]) -> str:
             name = _name(reference)
             if variable := self.converted.get(name):
-                return re.sub(r"[^\w.]", "", variable.default or "".join(variable.values[:1])) or "example"
+                value = variable.default or "".join(variable.values[:1])
+                if name in self._raw_names:
+                    return value.replace("\\", "\\\\")
+                return re.sub(r"[^\w.]", "", value) or "example"
             return reference[0] if name not in _BUILT_IN else "60" if name.endswith(("_s", "_ms")) else "1m"
 
         return _REFERENCE.sub(replace, text)
@@ -108,21 +115,25 @@ class Variables:
         elif kind in ("custom", "interval"):
             values = [item.replace("\\,", ",").rpartition(" : ")[2].strip() for item in _UNESCAPED_COMMA.split(query)]
             self._add_list(definition, values if query else _saved_values(definition))
+        elif kind == "textbox":
+            text = _selected(definition) if "value" in definition["current"].fields else query
+            self._add_variable(definition, free_text=True, default=text)
+            self._raw_names.add(name)
         elif kind == "query" and (source := self._label_source(definition, query)):
             self._add_variable(definition, **source)
         else:
-            self._notes.changed("Variables with free text or other queries offer only their saved values", quote(name))
-            self._add_variable(definition, values=_saved_values(definition) or [query if kind == "textbox" else ""])
+            self._notes.changed("Variables with other queries offer only their saved values", quote(name))
+            self._add_variable(definition, values=_saved_values(definition) or [""])
 
     def _add_list(self, definition: Node, values: list[str]) -> None:
+        name = definition["name"].text
         if len(values) == 1 and not definition["includeAll"]:
-            # Such a value is often a regular expression, which the web UI would escape.
-            self._constants[definition["name"].text] = values[0]
+            self._constants[name] = values[0]
             return
-        if any(character in value for value in values for character in "|*+[") and not definition["multi"]:
-            message = "Values of variables are plain text, not regular expressions"
-            self._notes.changed(message, quote(definition["name"].text))
         self._add_variable(definition, values=values)
+        # Grafana only escapes the values of variables that can have several.
+        if not definition["multi"] and not definition["includeAll"] and not all(map(_PLAIN_VALUE.fullmatch, values)):
+            self._raw_names.add(name)
 
     def _label_source(self, definition: Node, query: str) -> dict[str, str] | None:
         """Return the fields of a variable that offers the values of a label."""
@@ -150,7 +161,7 @@ class Variables:
         name = names.pop() if len(names) == 1 else ""
         return name if name.isidentifier() and name in query else ""
 
-    def _add_variable(self, definition: Node, **source: str | list[str]) -> None:
+    def _add_variable(self, definition: Node, **source: str | bool | list[str]) -> None:
         name, selected = definition["name"].text, _selected(definition)
         if len(self.converted) == MAX_VARIABLES:
             raise Unsupported(f"a dashboard can have {MAX_VARIABLES} variables")
@@ -159,7 +170,7 @@ class Variables:
         if definition["includeAll"] and definition["allValue"].text not in ("", ".*", ".+"):
             self._notes.changed("All accepts every value instead of the custom value for it", quote(name))
         # The saved value of a label is one of the system that the file comes from.
-        default = selected if "values" in source and selected in source["values"] else ""
+        default = selected if isinstance(values := source.get("values"), list) and selected in values else ""
         if default and len(list(definition["current.value"])) > 1:
             self._notes.changed("Variables start with the first of their selected values", quote(name))
         fields = {"name": name, "title": definition["label"].text, "default": default}

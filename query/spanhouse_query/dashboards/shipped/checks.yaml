@@ -15,7 +15,8 @@ panels:
   display: value
   thresholds: [{value: 1, level: critical}]
   queries:
-  - expr: >-
+  - instant: true
+    expr: >-
       count(topk by (check_name) (1, check_since_seconds{check_name="$check"})
       and check_since_seconds{state="down"})
       or vector(0)
@@ -27,7 +28,8 @@ panels:
   display: value
   thresholds: [{value: 1, level: warning}]
   queries:
-  - expr: >-
+  - instant: true
+    expr: >-
       count(topk by (check_name) (1, check_since_seconds{check_name="$check"})
       and check_since_seconds{state="partial"})
       or vector(0)
@@ -38,7 +40,8 @@ panels:
   height: 3
   display: value
   queries:
-  - expr: >-
+  - instant: true
+    expr: >-
       count(topk by (check_name) (1, check_since_seconds{check_name="$check"})
       and check_since_seconds{state="up"})
       or vector(0)
@@ -50,7 +53,8 @@ panels:
   display: value
   unit: ratio
   queries:
-  - expr: >-
+  - instant: true
+    expr: >-
       sum(sum_over_time(check_state{check_name="$check", state=~"up|partial"}[$__range]))
       / sum(sum_over_time(check_state{check_name="$check", state=~"up|partial|down"}[$__range]))
       or 0 * (sum(sum_over_time(check_state{check_name="$check", state=~"up|partial|down"}[$__range])) > 0)

@@ -15,7 +15,8 @@ panels:
   display: value
   unit: /s
   queries:
-  - expr: sum(rate(traces_service_graph_request_total{connection_type="database", server="$database"}[5m]))
+  - instant: true
+    expr: sum(rate(traces_service_graph_request_total{connection_type="database", server="$database"}[5m]))
 - type: gauge
   title: Error rate
   description: In the last five minutes of the time range.
@@ -25,7 +26,8 @@ panels:
   unit: ratio
   thresholds: [{value: 0.05, level: warning}, {value: 0.25, level: critical}]
   queries:
-  - expr: >-
+  - instant: true
+    expr: >-
       sum(rate(traces_service_graph_request_failed_total{connection_type="database", server="$database"}[5m]))
       / sum(rate(traces_service_graph_request_total{connection_type="database", server="$database"}[5m]))
 - type: gauge
@@ -36,7 +38,8 @@ panels:
   display: value
   unit: s
   queries:
-  - expr: >-
+  - instant: true
+    expr: >-
       histogram_quantile(0.95, sum(rate(traces_service_graph_request_client_seconds{connection_type="database",
       server="$database"}[5m])))
 - type: gauge
@@ -46,7 +49,8 @@ panels:
   height: 3
   display: value
   queries:
-  - expr: >-
+  - instant: true
+    expr: >-
       sum(rate(traces_service_graph_request_client_seconds_sum{connection_type="database", server="$database"}[5m]))
 - type: promql
   title: Calls by database

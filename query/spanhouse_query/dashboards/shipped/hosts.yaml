@@ -14,7 +14,8 @@ panels:
   height: 4
   display: value
   queries:
-  - expr: count(count by (instance) (spanhouse_agent_uptime_seconds{host="$host"})) or vector(0)
+  - instant: true
+    expr: count(count by (instance) (spanhouse_agent_uptime_seconds{host="$host"})) or vector(0)
 - type: gauge
   title: Highest CPU usage
   description: Of the host with the highest mean in five minutes.
@@ -23,7 +24,8 @@ panels:
   unit: ratio
   thresholds: [{value: 0.9, level: warning}, {value: 0.97, level: critical}]
   queries:
-  - expr: max(avg_over_time(system_cpu_utilization_ratio{host="$host", host!=""}[5m]))
+  - instant: true
+    expr: max(avg_over_time(system_cpu_utilization_ratio{host="$host", host!=""}[5m]))
 - type: gauge
   title: Highest memory usage
   description: Of the host with the highest mean in five minutes.
@@ -32,7 +34,8 @@ panels:
   unit: ratio
   thresholds: [{value: 0.9, level: warning}, {value: 0.97, level: critical}]
   queries:
-  - expr: max(avg_over_time(system_memory_utilization_ratio{host="$host", host!=""}[5m]))
+  - instant: true
+    expr: max(avg_over_time(system_memory_utilization_ratio{host="$host", host!=""}[5m]))
 - type: gauge
   title: Fullest file system
   description: Of the host with the highest mean in five minutes.
@@ -41,7 +44,8 @@ panels:
   unit: ratio
   thresholds: [{value: 0.9, level: warning}, {value: 0.97, level: critical}]
   queries:
-  - expr: max(avg_over_time(system_filesystem_utilization_ratio{host="$host", host!=""}[5m]))
+  - instant: true
+    expr: max(avg_over_time(system_filesystem_utilization_ratio{host="$host", host!=""}[5m]))
 - type: table
   title: Hosts
   width: 12
@@ -152,9 +156,11 @@ panels:
   display: value
   unit: ratio
   queries:
-  - expr: avg(avg_over_time(system_cpu_utilization_ratio{host!=""}[5m]))
+  - instant: true
+    expr: avg(avg_over_time(system_cpu_utilization_ratio{host!=""}[5m]))
     legend: Mean
-  - expr: max(max_over_time(system_cpu_utilization_ratio{host!=""}[5m]))
+  - instant: true
+    expr: max(max_over_time(system_cpu_utilization_ratio{host!=""}[5m]))
     legend: Peak
 - type: gauge
   title: Memory usage in five minutes
@@ -164,9 +170,11 @@ panels:
   display: value
   unit: ratio
   queries:
-  - expr: avg(avg_over_time(system_memory_utilization_ratio{host!=""}[5m]))
+  - instant: true
+    expr: avg(avg_over_time(system_memory_utilization_ratio{host!=""}[5m]))
     legend: Mean
-  - expr: max(max_over_time(system_memory_utilization_ratio{host!=""}[5m]))
+  - instant: true
+    expr: max(max_over_time(system_memory_utilization_ratio{host!=""}[5m]))
     legend: Peak
 - type: gauge
   title: Traffic in five minutes
@@ -176,9 +184,11 @@ panels:
   display: value
   unit: By
   queries:
-  - expr: sum(increase(system_network_io_bytes_total{host!="", direction="receive"}[5m]))
+  - instant: true
+    expr: sum(increase(system_network_io_bytes_total{host!="", direction="receive"}[5m]))
     legend: Received
-  - expr: sum(increase(system_network_io_bytes_total{host!="", direction="transmit"}[5m]))
+  - instant: true
+    expr: sum(increase(system_network_io_bytes_total{host!="", direction="transmit"}[5m]))
     legend: Sent
 - type: gauge
   title: Number of hosts
@@ -187,9 +197,11 @@ panels:
   height: 3
   display: value
   queries:
-  - expr: count(count by (instance) (count_over_time(spanhouse_agent_uptime_seconds[1h]))) or vector(0)
+  - instant: true
+    expr: count(count by (instance) (count_over_time(spanhouse_agent_uptime_seconds[1h]))) or vector(0)
     legend: Last hour
-  - expr: >-
+  - instant: true
+    expr: >-
       avg_over_time(count(count by (instance) (count_over_time(spanhouse_agent_uptime_seconds[1h])))[1d:1h] offset 1h)
     legend: Day before
 - type: gauge
@@ -200,9 +212,11 @@ panels:
   display: value
   unit: s
   queries:
-  - expr: histogram_avg(sum(increase(spanhouse_service_request_seconds[1h])))
+  - instant: true
+    expr: histogram_avg(sum(increase(spanhouse_service_request_seconds[1h])))
     legend: Last hour
-  - expr: histogram_avg(sum(increase(spanhouse_service_request_seconds[1d] offset 1h)))
+  - instant: true
+    expr: histogram_avg(sum(increase(spanhouse_service_request_seconds[1d] offset 1h)))
     legend: Day before
 - type: gauge
   title: Error rate
@@ -212,11 +226,13 @@ panels:
   display: value
   unit: ratio
   queries:
-  - expr: >-
+  - instant: true
+    expr: >-
       (sum(increase(spanhouse_service_requests_total{status_code="STATUS_CODE_ERROR"}[1h])) or vector(0))
       / (sum(increase(spanhouse_service_requests_total[1h])) > 0)
     legend: Last hour
-  - expr: >-
+  - instant: true
+    expr: >-
       (sum(increase(spanhouse_service_requests_total{status_code="STATUS_CODE_ERROR"}[1d] offset 1h)) or vector(0))
       / (sum(increase(spanhouse_service_requests_total[1d] offset 1h)) > 0)
     legend: Day before

@@ -19,14 +19,16 @@ panels:
   display: value
   thresholds: [{value: 1, level: critical}]
   queries:
-  - expr: sum(last_over_time(k8s_node_condition_ready{k8s_cluster_name="$cluster"}[2m]) < bool 1)
+  - instant: true
+    expr: sum(last_over_time(k8s_node_condition_ready{k8s_cluster_name="$cluster"}[2m]) < bool 1)
 - type: gauge
   title: Running pods
   width: 3
   height: 3
   display: value
   queries:
-  - expr: sum(last_over_time(k8s_pod_phase{k8s_cluster_name="$cluster", k8s_namespace_name="$namespace"}[2m]) == bool 2)
+  - instant: true
+    expr: sum(last_over_time(k8s_pod_phase{k8s_cluster_name="$cluster", k8s_namespace_name="$namespace"}[2m]) == bool 2)
 - type: gauge
   title: Pending pods
   width: 3
@@ -34,7 +36,8 @@ panels:
   display: value
   thresholds: [{value: 1, level: warning}]
   queries:
-  - expr: sum(last_over_time(k8s_pod_phase{k8s_cluster_name="$cluster", k8s_namespace_name="$namespace"}[2m]) == bool 1)
+  - instant: true
+    expr: sum(last_over_time(k8s_pod_phase{k8s_cluster_name="$cluster", k8s_namespace_name="$namespace"}[2m]) == bool 1)
 - type: gauge
   title: Restarts
   description: In the time range.
@@ -43,7 +46,8 @@ panels:
   display: value
   thresholds: [{value: 1, level: warning}]
   queries:
-  - expr: >-
+  - instant: true
+    expr: >-
       sum(last_over_time(
       k8s_container_restarts{k8s_cluster_name="$cluster", k8s_namespace_name="$namespace", k8s_pod_uid=~".*"}[$__range])
       - min_over_time(k8s_container_restarts{k8s_cluster_name="$cluster", k8s_namespace_name="$namespace"}[$__range]))

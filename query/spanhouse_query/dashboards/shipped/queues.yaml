@@ -15,7 +15,8 @@ panels:
   display: value
   unit: /s
   queries:
-  - expr: >-
+  - instant: true
+    expr: >-
       sum(rate(traces_service_graph_request_client_seconds_count{connection_type="messaging_system",
       server="$queue"}[5m]))
 - type: gauge
@@ -26,7 +27,8 @@ panels:
   display: value
   unit: /s
   queries:
-  - expr: >-
+  - instant: true
+    expr: >-
       sum(rate(traces_service_graph_request_total{connection_type="messaging_system", client="$queue"}[5m])
       unless rate(traces_service_graph_request_client_seconds_count{connection_type="messaging_system",
       client="$queue"}[5m]))
@@ -39,7 +41,8 @@ panels:
   unit: s
   thresholds: [{value: 30, level: warning}]
   queries:
-  - expr: >-
+  - instant: true
+    expr: >-
       histogram_quantile(0.95,
       sum(rate(traces_service_graph_request_messaging_system_seconds{connection_type="messaging_system",
       client="$queue"}[5m])))
@@ -52,7 +55,8 @@ panels:
   unit: ratio
   thresholds: [{value: 0.05, level: warning}, {value: 0.25, level: critical}]
   queries:
-  - expr: >-
+  - instant: true
+    expr: >-
       sum(rate(traces_service_graph_request_failed_total{connection_type="messaging_system", client="$queue"}[5m])
       unless rate(traces_service_graph_request_client_seconds_count{connection_type="messaging_system",
       client="$queue"}[5m]))

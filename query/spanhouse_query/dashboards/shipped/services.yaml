@@ -15,7 +15,8 @@ panels:
   display: value
   unit: /s
   queries:
-  - expr: sum(rate(spanhouse_service_requests_total{service="$service"}[5m]))
+  - instant: true
+    expr: sum(rate(spanhouse_service_requests_total{service="$service"}[5m]))
 - type: gauge
   title: Error rate
   description: In the last five minutes of the time range.
@@ -25,7 +26,8 @@ panels:
   unit: ratio
   thresholds: [{value: 0.05, level: warning}, {value: 0.25, level: critical}]
   queries:
-  - expr: >-
+  - instant: true
+    expr: >-
       sum(rate(spanhouse_service_requests_total{service="$service",
       status_code="STATUS_CODE_ERROR"}[5m]))
       / sum(rate(spanhouse_service_requests_total{service="$service"}[5m]))
@@ -38,7 +40,8 @@ panels:
   display: value
   unit: s
   queries:
-  - expr: >-
+  - instant: true
+    expr: >-
       histogram_quantile(0.95, sum(rate(spanhouse_service_request_seconds{service="$service"}[5m])))
 - type: alerts
   title: Open incidents

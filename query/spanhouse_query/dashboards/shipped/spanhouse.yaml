@@ -13,7 +13,8 @@ panels:
   unit: /s
   own_metrics: true
   queries:
-  - expr: sum(rate(spanhouse_spans_stored_total[5m]))
+  - instant: true
+    expr: sum(rate(spanhouse_spans_stored_total[5m]))
 - type: gauge
   title: Refused requests
   description: In the last five minutes of the time range.
@@ -24,7 +25,8 @@ panels:
   thresholds: [{value: 0.001, level: warning}]
   own_metrics: true
   queries:
-  - expr: sum(rate(spanhouse_otlp_requests_total{outcome!~"accepted|duplicate"}[5m]))
+  - instant: true
+    expr: sum(rate(spanhouse_otlp_requests_total{outcome!~"accepted|duplicate"}[5m]))
 - type: gauge
   title: Oldest data not stored yet
   width: 3
@@ -34,7 +36,8 @@ panels:
   thresholds: [{value: 60, level: warning}, {value: 300, level: critical}]
   own_metrics: true
   queries:
-  - expr: max(spanhouse_log_oldest_seconds)
+  - instant: true
+    expr: max(spanhouse_log_oldest_seconds)
 - type: gauge
   title: Files in quarantine
   description: Accepted data that could not be stored. See spanhouse quarantine --help.
@@ -44,7 +47,8 @@ panels:
   thresholds: [{value: 1, level: warning}]
   own_metrics: true
   queries:
-  - expr: sum(spanhouse_quarantine_items)
+  - instant: true
+    expr: sum(spanhouse_quarantine_items)
 - type: text
   title: Ingest
   width: 12

@@ -9,6 +9,7 @@ import { useTitle } from "../../state/title";
 import { createAutosave } from "./autosave";
 import { DashboardActions, SaveError } from "./dashboard-actions";
 import { TEMPLATES } from "./editor/templates";
+import { ImportNotes } from "./import-notes";
 import { type PanelActions, PanelCard } from "./panel-card";
 import { panelTitle } from "./panels/kinds";
 import type { Panel, StoredDashboard } from "./types";
@@ -21,7 +22,7 @@ const LEAVE_QUESTION = "Your changes of this dashboard are not saved. Leave it a
 /** A dashboard with its variables and panels. */
 export function DashboardView({ stored }: { stored: StoredDashboard }) {
   const [autosave] = useState(() => createAutosave(stored));
-  const { name, description, variables, panels, refresh_seconds } = autosave.dashboard.value;
+  const { name, description, variables, panels, notes, refresh_seconds } = autosave.dashboard.value;
   const [edited, setEdited] = useState<Panel>();
   const [target, setTarget] = useState<number>();
   const choices = useChoices(variables);
@@ -49,6 +50,7 @@ export function DashboardView({ stored }: { stored: StoredDashboard }) {
       showToast(`Removed ${panelTitle(panel, values)}`, { undo: () => insert(panel, index) });
       void setPanels(panels.toSpliced(index, 1));
     },
+    dismissNotes: () => replace({ ...panel, notes: [] }),
     resize: (size) => replace({ ...panel, ...size }),
     aim: setTarget,
     move: (to) => to !== index && panels[to] && setPanels(panels.toSpliced(index, 1).toSpliced(to, 0, panel)),
@@ -58,6 +60,7 @@ export function DashboardView({ stored }: { stored: StoredDashboard }) {
       {description && <p class="quiet">{description}</p>}
       <div class="tools">
         <VariableBar choices={choices ?? []} />
+        <ImportNotes subject={name} notes={notes} dismiss={isEditable ? () => autosave.change({ notes: [] }) : undefined} />
         <DashboardActions stored={stored} autosave={autosave} addPanel={() => setEdited(TEMPLATES.Requests.Chart)} />
       </div>
       <SaveError autosave={autosave} />

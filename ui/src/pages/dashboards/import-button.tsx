@@ -1,23 +1,27 @@
 import { useRef, useState } from "preact/hooks";
 
-import type { Outcome } from "../../api/client";
+import { type Outcome, sendJson } from "../../api/client";
+import type { ImportPreview } from "../../api/schemas";
 import { navigate } from "../../state/location";
 import { FormDialog } from "../../components/form-dialog";
 import { DASHBOARDS, dashboardLink, sendChange } from "./requests";
 import type { StoredDashboard } from "./types";
 
-type Imported = StoredDashboard & { notes: string[] };
+interface Preview {
+  content: object;
+  notes: string[];
+}
 
-/** Imports a dashboard from a file and opens it. If parts were left out, it lists them first. */
+/** Imports a dashboard from a file and opens it. If parts would be left out, it asks first. */
 export function ImportButton() {
   const inputRef = useRef<HTMLInputElement>(null);
-  const [{ result, error }, setOutcome] = useState<Outcome<Imported>>({});
+  const [{ result, error }, setOutcome] = useState<Outcome<Preview>>({});
   const handleFile = async (input: HTMLInputElement) => {
     const file = input.files?.[0];
     if (!file) return;
-    const outcome = await importFile(file);
+    const outcome = await previewFile(file);
     input.value = ""; // so that the same file can be selected again
-    if (outcome.result?.notes.length === 0) navigate(dashboardLink(outcome.result.id));
+    if (outcome.result?.notes.length === 0) setOutcome(await importAndOpen(outcome.result));
     else setOutcome(outcome);
   };
   return (
@@ -39,9 +43,9 @@ export function ImportButton() {
       )}
       {result && (
         <FormDialog
-          title="Imported with changes"
+          title="Import with changes"
           action="Open dashboard"
-          submit={async () => void navigate(dashboardLink(result.id))}
+          submit={async () => (await importAndOpen(result)).error}
           close={() => setOutcome({})}
         >
           <ul>
@@ -55,11 +59,18 @@ export function ImportButton() {
   );
 }
 
-async function importFile(file: File): Promise<Outcome<Imported>> {
+async function importAndOpen({ content }: Preview): Promise<{ error?: string }> {
+  const { result, error } = await sendChange<StoredDashboard>("POST", `${DASHBOARDS}/import`, content);
+  if (result) navigate(dashboardLink(result.id));
+  return error ? { error } : {};
+}
+
+async function previewFile(file: File): Promise<Outcome<Preview>> {
   try {
     const content: unknown = JSON.parse(await readText(file));
     if (typeof content !== "object" || !content || Array.isArray(content)) return { error: "expected a JSON object" };
-    return await sendChange("POST", `${DASHBOARDS}/import`, content);
+    const { result, error = "" } = await sendJson<ImportPreview>("POST", `${DASHBOARDS}/import/preview`, content);
+    return result ? { result: { content, notes: result.notes } } : { error };
   } catch (error) {
     return { error: `it is not valid JSON: ${(error as Error).message}` };
   }

@@ -5,9 +5,11 @@ import { ChartMenu } from "../../components/chart-menu";
 import { ExplainLink, explainSubject } from "../../components/explain-link";
 import { Icon, type IconName } from "../../components/icon";
 import { downloadCsv } from "./csv";
+import { ImportNotes } from "./import-notes";
 import { MoveHandle, ResizeHandle } from "./panel-handles";
 import { kindOf, panelTitle } from "./panels/kinds";
 import { PanelContent, usePanelData } from "./panels/panel-data";
+import { describePanelRange } from "./panels/timing";
 import type { Panel, PanelSize } from "./types";
 import { type Values, expandText } from "./variables";
 
@@ -18,6 +20,7 @@ export interface PanelActions {
   edit: () => void;
   duplicate: () => void;
   remove: () => void;
+  dismissNotes: () => void;
   resize: (size: PanelSize) => void;
   aim: (index: number | undefined) => void;
   move: (index: number) => void;
@@ -63,6 +66,8 @@ export function PanelCard({ panel, index, values, refreshSeconds, isTarget, acti
       <header>
         {actions && <MoveHandle {...{ title, index }} aim={actions.aim} move={actions.move} />}
         <h2 title={description || title}>{title}</h2>
+        {"queries" in panel && <small class="quiet">{describePanelRange(panel, values)}</small>}
+        <ImportNotes subject={title} notes={panel.notes} dismiss={actions?.dismissNotes} />
         {(actions || toRows || link || description) && (
           <ChartMenu title={title} panel={expanded}>
             {explain && (

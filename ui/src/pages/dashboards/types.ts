@@ -26,4 +26,4 @@ export type QueryPanel = PanelOf<"promql" | "gauge" | "geomap" | "table">;
 export type SpanPanel = PanelOf<"latency" | "heatmap" | "analyze">;
 
 /** Only the queries of tables have a unit. */
-export type Query = QueryPanel["queries"][number] & Partial<Column>;
+export type Query = Pick<Column, "expr" | "legend"> & Partial<Column>;

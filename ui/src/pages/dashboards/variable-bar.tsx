@@ -1,3 +1,5 @@
+import { useEffect, useState } from "preact/hooks";
+
 import { type Fetch, useLoad } from "../../api/query";
 import { SelectControl } from "../../components/select";
 import { parameterValues, setParameters } from "../../state/location";
@@ -21,8 +23,12 @@ interface Choice {
 
 const parameterName = ({ name }: Variable) => `var-${name}`;
 
+/** Stands for an empty text in the URL, which has no empty parameters. */
+const EMPTY = "$__empty";
+
 function requestedValues(variable: Variable): readonly string[] {
   const values = [...new Set(parameterValues(parameterName(variable)))];
+  if (variable.free_text) return values.slice(0, 1).map((text) => (text === EMPTY ? "" : text));
   return values.includes(ALL) ? [ALL] : variable.multi ? values : values.slice(0, 1);
 }
 
@@ -59,13 +65,14 @@ async function loadChoices(variables: readonly Variable[], requested: readonly (
 
 /** Return the requested values, or the default. A variable that depends on others drops values that it no longer offers. */
 function resolveSelection({ variable, options, requested }: Choice, isDependent: boolean): readonly string[] {
+  if (variable.free_text) return [requested[0] ?? variable.default];
   const isComplete = options.length > 0 && options.length < MAX_OPTIONS;
   const isValid = (value: string) => value !== "" && (!isDependent || !isComplete || value === ALL || options.includes(value));
   const candidates = [requested, [variable.default]].map((values) => values.filter(isValid));
   return candidates.find((values) => values.length > 0) ?? [variable.include_all ? ALL : (options[0] ?? "")];
 }
 
-/** A list for each variable. The URL keeps the selection. */
+/** A list or an input for each variable. The URL keeps the selection. */
 export function VariableBar({ choices }: { choices: readonly Choice[] }) {
   return choices.map((choice) => <VariableField key={choice.variable.name} {...choice} />);
 }
@@ -79,7 +86,9 @@ function VariableField({ variable, error, ...choice }: Choice) {
   const select = (values: readonly string[]) => setParameters({ [parameterName(variable)]: values });
   return (
     <div class="variable">
-      {variable.multi ? (
+      {variable.free_text ? (
+        <TextField label={label} value={selected[0] ?? ""} set={(text) => select([text || EMPTY])} />
+      ) : variable.multi ? (
         <MultiSelect {...{ label, options, selected, select }} />
       ) : (
         <div>
@@ -94,5 +103,23 @@ function VariableField({ variable, error, ...choice }: Choice) {
       )}
       {error && <span class="bad">{error}</span>}
     </div>
+  );
+}
+
+/** Applies its text with Enter, or when it loses the focus. */
+function TextField({ label, value, set }: { label: string; value: string; set: (text: string) => void }) {
+  const [draft, setDraft] = useState(value);
+  useEffect(() => setDraft(value), [value]);
+  return (
+    <label>
+      {label}
+      <input
+        type="text"
+        value={draft}
+        spellcheck={false}
+        onInput={(event) => setDraft(event.currentTarget.value)}
+        onChange={(event) => set(event.currentTarget.value)}
+      />
+    </label>
   );
 }

@@ -32,3 +32,9 @@ test("a name stands for one name for each value", () => {
 test("text gets values as they are", () => {
   expect(expandText("$host on $any for $5", VALUES)).toBe('a.b"\\$& on All for $5');
 });
+
+test("a raw value is a regular expression in a string, and syntax outside", () => {
+  const values = new Map(Object.entries({ path: ['\\d+|"'], matcher: ['job="a"'] }));
+  const expanded = expandQuery('x{path=~"${path:raw}", ${matcher:raw}}', values);
+  expect(expanded).toBe(String.raw`x{path=~"\\d+|\"", job="a"}`);
+});

@@ -6,7 +6,7 @@ export const ALL = "$__all";
 /** The selected values of each variable: at least one, or only `ALL`. */
 export type Values = ReadonlyMap<string, readonly string[]>;
 
-const REFERENCE = /\$(?:(\w+)|\{(\w+)(?::\w+)?\})/g;
+const REFERENCE = /\$(?:(\w+)|\{(\w+)(?::(\w+))?\})/g;
 /** A string with the operator before it, a comment, or text without these. */
 const TOKEN = /(=~|!~|!=|=)?(\s*)("(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|`[^`]*`)|# [^\n]*|[^"'`=!#]+/gs;
 /** Numbers, durations, names and lists of names, which cannot change the structure of a query. */
@@ -36,21 +36,23 @@ export function usedVariables(text: string, values: Values): string[] {
 /**
  * Replace variables in PromQL or a filter. In a string, a value matches only itself, also after `=~`. Several values
  * match any of them and All matches everything, for which `=` becomes `=~`. Outside of strings, a value with other
- * syntax becomes a string.
+ * syntax becomes a string. With `${name:raw}`, a value can be a regular expression, or syntax outside of strings.
  */
 export function expandQuery(query: string, values: Values): string {
   return query.replace(TOKEN, (token, operator = "", space: string, literal: string | undefined) => {
-    if (!literal) return replaceReferences(token, values, (selected) => selected.map(toOperand).join(", "));
+    if (!literal) {
+      return replaceReferences(token, values, (selected, isRaw) => selected.map((value) => toOperand(value, isRaw)).join(", "));
+    }
     const used = usedVariables(literal, values).map((name) => values.get(name)!);
     if (used.length === 0) return token;
-    const isRaw = literal.startsWith("`");
-    const quote = isRaw ? '"' : literal[0]!;
-    const body = isRaw ? escapeString(literal.slice(1, -1), quote) : literal.slice(1, -1);
+    const hasBackticks = literal.startsWith("`");
+    const quote = hasBackticks ? '"' : literal[0]!;
+    const body = hasBackticks ? escapeString(literal.slice(1, -1), quote) : literal.slice(1, -1);
     const isSet = used.some((selected) => selected.length > 1 || selected.includes(ALL));
     const becomesRegex = isSet && (operator === "=" || operator === "!=");
     const isRegex = becomesRegex || operator.endsWith("~");
-    const convert = (selected: readonly string[]) =>
-      selected.includes(ALL) ? ".*" : escapeString(isRegex ? anyOf(selected) : selected.join(", "), quote);
+    const convert = (selected: readonly string[], isRaw: boolean) =>
+      selected.includes(ALL) ? ".*" : escapeString(isRegex ? anyOf(selected, isRaw && !becomesRegex) : selected.join(", "), quote);
     const expanded = replaceReferences(becomesRegex ? escapeAroundReferences(body) : body, values, convert);
     // In filters, `=~` matches anywhere in the text.
     const anchored = becomesRegex && expanded !== ".*" ? `^${expanded}$` : expanded;
@@ -58,8 +60,8 @@ export function expandQuery(query: string, values: Values): string {
   });
 }
 
-function anyOf(texts: readonly string[]): string {
-  const alternatives = texts.map((text) => text.replace(REGEX_SYNTAX, "\\$&")).join("|");
+function anyOf(texts: readonly string[], isRaw: boolean): string {
+  const alternatives = texts.map((text) => (isRaw ? text : text.replace(REGEX_SYNTAX, "\\$&"))).join("|");
   return texts.length > 1 ? `(?:${alternatives})` : alternatives;
 }
 
@@ -76,16 +78,16 @@ export function extractValues(values: readonly string[], pattern: string): reado
   return [...new Set(matches.flatMap((match) => (match ? (match.groups?.value ?? match[1] ?? match.input) : [])))];
 }
 
-function replaceReferences(text: string, values: Values, convert: (selected: readonly string[]) => string): string {
-  return text.replace(REFERENCE, (reference, plain: string | undefined, braced: string) => {
+function replaceReferences(text: string, values: Values, convert: (selected: readonly string[], isRaw: boolean) => string): string {
+  return text.replace(REFERENCE, (reference, plain: string | undefined, braced: string, format?: string) => {
     const selected = values.get(plain ?? braced);
-    return selected ? convert(selected) : reference;
+    return selected ? convert(selected, format === "raw") : reference;
   });
 }
 
-function toOperand(value: string): string {
+function toOperand(value: string, isRaw: boolean): string {
   if (value === ALL) return "";
-  return BARE_VALUE.test(value) ? value : `"${escapeString(value, '"')}"`;
+  return isRaw || BARE_VALUE.test(value) ? value : `"${escapeString(value, '"')}"`;
 }
 
 function escapeString(text: string, quote: string): string {

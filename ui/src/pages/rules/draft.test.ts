@@ -40,7 +40,7 @@ test("a chart by request becomes a rule for each request", () => {
 });
 
 test("queries of a chart get a fixed window", () => {
-  const queries = ["a", "b"].map((legend) => ({ legend, expr: `rate(${legend}[$__rate_interval])` }));
+  const queries = ["a", "b"].map((legend) => ({ legend, expr: `rate(${legend}[$__rate_interval])`, instant: false, min_step: "", step_factor: 1 }));
   const drafts = draftsOfQueries({ type: "promql", title: "Calls", unit: "/s", queries });
   expect(drafts[1]).toMatchObject({ name: "Calls (b)", query: "rate(b[5m])", unit: "/s" });
 });

@@ -48,11 +48,11 @@ const toSuggestions = (names: readonly string[]) => [...new Set(names)].map((nam
 export function PanelFields({ panel, ...props }: Omit<FieldsProps<Panel>, "set"> & { set: (keys: object) => void }) {
   switch (panel.type) {
     case "promql":
-    case "table":
       return <QueryFields panel={panel} {...props} />;
     case "gauge":
       return [<QueryFields panel={panel} {...props} />, <GaugeFields panel={panel} {...props} />];
     case "geomap":
+    case "table":
       return [<QueryFields panel={panel} {...props} />, <ReduceSelect panel={panel} set={props.set} />];
     case "metric":
       return <MetricFields panel={panel} {...props} />;

@@ -4,6 +4,7 @@ import type { GaugePanel, Query, QueryPanel, Threshold } from "../types";
 import { NumberInput, Select, TextInput, withChange } from "../../../components/inputs";
 import type { FieldsProps } from "./panel-fields";
 import { PromqlInput } from "./promql-input";
+import { query as newQuery } from "./templates";
 
 const UNIT_OPTIONS = Object.entries(UNITS);
 const REDUCE_OPTIONS = [
@@ -19,10 +20,11 @@ const LEVEL_OPTIONS = [
   ["critical", "Critical"],
 ] as const;
 
-export function QueryFields({ panel: { type, queries, unit }, set, variables }: FieldsProps<QueryPanel>) {
+export function QueryFields({ panel, set, variables }: FieldsProps<QueryPanel>) {
+  const { type, queries, unit } = panel;
   return (
     <>
-      {queries.map((query: Query, index) => {
+      {queries.map((query: QueryPanel["queries"][number] & Query, index) => {
         const setQuery = (keys: Partial<typeof query>) => set({ queries: withChange(queries, index, keys) });
         return (
           <div class="fields whole-row">
@@ -46,6 +48,11 @@ export function QueryFields({ panel: { type, queries, unit }, set, variables }: 
                 suggestions={UNIT_OPTIONS}
               />
             )}
+            <TextInput label="Shortest step" placeholder="Automatic" value={query.min_step} set={(min_step) => setQuery({ min_step })} />
+            <label class="checkbox">
+              <input type="checkbox" checked={query.instant} onChange={() => setQuery({ instant: !query.instant })} />
+              Only at the end of the range
+            </label>
             {queries.length > 1 && (
               <button type="button" onClick={() => set({ queries: queries.toSpliced(index, 1) })}>
                 Remove query {index + 1}
@@ -61,7 +68,10 @@ export function QueryFields({ panel: { type, queries, unit }, set, variables }: 
         set={(unit) => set({ unit })}
         suggestions={UNIT_OPTIONS}
       />
-      <button type="button" onClick={() => set({ queries: [...queries, { expr: "", legend: "" }] })}>
+      <TextInput label="Shortest interval" placeholder="Automatic" value={panel.min_interval} set={(min_interval) => set({ min_interval })} />
+      <TextInput label="Own range" placeholder="That of the page" value={panel.time_range} set={(time_range) => set({ time_range })} />
+      <TextInput label="Time shift" placeholder="None" value={panel.time_shift} set={(time_shift) => set({ time_shift })} />
+      <button type="button" onClick={() => set({ queries: [...queries, { ...newQuery(""), instant: queries.every(({ instant }) => instant) }] })}>
         Add query
       </button>
     </>

@@ -15,10 +15,11 @@ const REFRESH_OPTIONS = [
 const SOURCE_OPTIONS = [
   ["label", "Values of a label"],
   ["list", "A fixed list"],
+  ["text", "Free text"],
 ] as const;
 const SERVICE_VARIABLE: Variable = {
   ...{ name: "service", title: "", label: "service", selector: "spanhouse_service_spans_total" },
-  ...{ pattern: "", values: [], default: "", include_all: true, multi: false },
+  ...{ pattern: "", values: [], free_text: false, default: "", include_all: true, multi: false },
 };
 
 interface Props {
@@ -87,11 +88,11 @@ function VariableFields({ variable, set, remove }: VariableProps) {
       />
       <Select
         label="Options"
-        value={isList ? "list" : "label"}
-        set={(source) => set({ label: "", selector: "", values: source === "list" ? [""] : [] })}
+        value={variable.free_text ? "text" : isList ? "list" : "label"}
+        set={(source) => set({ label: "", selector: "", values: source === "list" ? [""] : [], free_text: source === "text" })}
         options={SOURCE_OPTIONS}
       />
-      {isList ? (
+      {variable.free_text ? null : isList ? (
         <TextArea
           label="Values, one per line"
           value={variable.values.join("\n")}
@@ -117,22 +118,26 @@ function VariableFields({ variable, set, remove }: VariableProps) {
       <TextInput label="Title" placeholder={variable.name} value={variable.title} set={(title) => set({ title })} />
       <TextInput
         label="Default"
-        placeholder="The first option"
+        placeholder={variable.free_text ? "Empty" : "The first option"}
         value={variable.default}
         set={(value) => set({ default: value })}
       />
-      <label class="checkbox">
-        <input
-          type="checkbox"
-          checked={variable.include_all}
-          onChange={() => set({ include_all: !variable.include_all })}
-        />
-        Offer All
-      </label>
-      <label class="checkbox">
-        <input type="checkbox" checked={variable.multi} onChange={() => set({ multi: !variable.multi })} />
-        Allow several values
-      </label>
+      {!variable.free_text && (
+        <>
+          <label class="checkbox">
+            <input
+              type="checkbox"
+              checked={variable.include_all}
+              onChange={() => set({ include_all: !variable.include_all })}
+            />
+            Offer All
+          </label>
+          <label class="checkbox">
+            <input type="checkbox" checked={variable.multi} onChange={() => set({ multi: !variable.multi })} />
+            Allow several values
+          </label>
+        </>
+      )}
       <button type="button" onClick={remove}>
         Remove variable
       </button>

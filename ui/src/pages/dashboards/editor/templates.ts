@@ -7,7 +7,7 @@ const COUNTRY = "geo.country.iso_code";
 const REQUESTS = "spanhouse_service_requests_total";
 const FAILURES = `${REQUESTS}{status_code="STATUS_CODE_ERROR"}`;
 
-const BASE = { id: "", title: "", description: "", width: 6, height: 6 };
+const BASE = { id: "", title: "", description: "", width: 6, height: 6, notes: [] as string[] };
 const SPANS = { ...BASE, service: "", operation: "", q: "", spans: "entry" } as const;
 const LATENCY: Omit<LatencyPanel, "measure" | "display"> = {
   ...{ ...SPANS, type: "latency", percentiles: [95], sum: "" },
@@ -23,10 +23,11 @@ const ANALYSIS: Omit<PanelOf<"analyze">, "display"> = {
   ...{ person: "", min_people: DEFAULT_MIN_PEOPLE },
 };
 const LOGS = { ...BASE, type: "logs", q: "" } as const;
-const PROMQL = { ...BASE, own_metrics: false };
+const PROMQL = { ...BASE, own_metrics: false, min_interval: "", steps: null, time_range: "", time_shift: "" };
 const GAUGE = { ...PROMQL, type: "gauge", width: 3, reduce: "last", min: 0 } as const;
 
-const query = (expr: string, legend = ""): Query => ({ expr, legend });
+export const query = (expr: string, legend = "") => ({ expr, legend, instant: false, min_step: "", step_factor: 1 });
+const instantQuery = (expr: string, legend = "") => ({ ...query(expr, legend), instant: true });
 
 export type Shape = "Chart" | "Number" | "Gauge" | "Table" | "World map" | "Heat map" | "Records" | "Patterns";
 type Shapes = Partial<Record<Shape, Panel>>;
@@ -86,16 +87,17 @@ export const TEMPLATES = {
       type: "table",
       title: "Requests and errors",
       queries: [
-        query(`round(sum by (service) (increase(${REQUESTS}[$__range])))`, "Requests"),
-        query(`round(sum by (service) (increase(${FAILURES}[$__range])))`, "Errors"),
+        instantQuery(`round(sum by (service) (increase(${REQUESTS}[$__range])))`, "Requests"),
+        instantQuery(`round(sum by (service) (increase(${FAILURES}[$__range])))`, "Errors"),
       ].map((column) => ({ ...column, unit: "" })),
+      reduce: "last",
       unit: "",
     },
     "World map": {
       ...PROMQL,
       type: "geomap",
       title: "Requests per second by country",
-      queries: [query(`spanhouse_analyze{measure="rate", spans="entry", group_by="${COUNTRY}"}`)],
+      queries: [instantQuery(`spanhouse_analyze{measure="rate", spans="entry", group_by="${COUNTRY}"}`)],
       unit: "/s",
       reduce: "last",
     },
@@ -113,7 +115,7 @@ export const templatesOf = (source: Source): Shapes => TEMPLATES[source];
 /** The fields that tell templates apart. */
 const IDENTITY = ["type", "measure", "display"];
 /** Fields that keep their meaning in another type of panel. */
-const PORTABLE_FIELDS = ["title", "description", "service", "operation", "spans", "unit", "queries", "own_metrics"];
+const PORTABLE_FIELDS = ["title", "description", "service", "operation", "spans", "unit", "queries", "own_metrics", "min_interval", "steps", "time_range", "time_shift", "notes"];
 
 const fieldsOf = (panel: Panel): Record<string, unknown> => ({ ...panel });
 
@@ -150,8 +152,12 @@ export function applyTemplate(panel: Panel, source: Source, shape: Shape): Panel
   if (!portable.includes("queries")) return result;
   // The scale of the template does not fit other queries, and only tables have a unit for each query.
   if (result.type === "gauge") Object.assign(result, { max: null, thresholds: [] });
-  if (result.type === "gauge" || result.type === "geomap" || result.type === "promql") {
-    result.queries = result.queries.map(({ expr, legend }) => query(expr, legend));
+  if ("queries" in result && result.type !== "table") {
+    result.queries = result.queries.map(({ unit, ...others }: Query) => ({ ...query(others.expr), ...others }));
+  }
+  // A line needs the whole range, and a table lists the series that exist at its end.
+  if ("queries" in result && result.type !== panel.type && (result.type === "promql" || result.type === "table")) {
+    Object.assign(result, { queries: result.queries.map((each) => ({ ...each, instant: result.type === "table" })) });
   }
   return result;
 }

@@ -39,7 +39,7 @@ function expand(panel: Panel, values: Values): Panel {
 }
 
 function toParameters(panel: Panel, values: Values) {
-  const { id, type, title, description, width, height, display, measures, checks, compare, min_people, ...others } = expand(panel, values);
+  const { id, type, title, description, width, height, notes, display, measures, checks, compare, min_people, ...others } = expand(panel, values);
   const hasMinimum = min_people !== DEFAULT_MIN_PEOPLE;
   return { ...others, ...(hasMinimum && { min_people }), measure: measures, checks: `${checks}`, compare: `${compare}` };
 }

@@ -22,7 +22,7 @@ import type { LatencyPanel, MetricPanel, PanelOf } from "../types";
 import { type Values, expandQuery, expandText } from "../variables";
 import type { PanelKind, ViewProps } from "./kind";
 import { NoData } from "./no-data";
-import { expandQueries, firstQuery, queryRange } from "./promql";
+import { expandQueries, firstQuery, queryLines } from "./promql";
 import { SeriesValues } from "./series-values";
 import { spanParameters, withSubject } from "./span-selection";
 import { unitFormat } from "./units";
@@ -43,7 +43,7 @@ const MEASURE_TITLES: Readonly<Record<LatencyPanel["measure"], string>> = {
 export const promqlKind: PanelKind<PanelOf<"promql">, Lines> = {
   defaultTitle: firstQuery,
   async load(panel, values, fetch) {
-    const { times, series, footnote } = await queryRange(panel.queries, values, fetch);
+    const { times, series, footnote } = await queryLines(panel, values, fetch);
     const colour = (labels: Record<string, string>) => (panel.queries.length === 1 ? groupColour(labels) : {});
     const lines = series.map(({ name, labels, values }) => ({ name, values, ...colour(labels) }));
     const namesOnlyLine = panel.queries.some(({ legend }) => legend.includes("{{"));
@@ -155,11 +155,10 @@ function latencyLines({ measure, percentiles, display }: LatencyPanel, { series,
 
 function ShapeView(props: ViewProps<LatencyPanel | MetricPanel, Lines>) {
   const { panel, data, title } = props;
-  if (panel.display === "chart") return <LinesView {...props} />;
   return (
     <>
-      <SeriesValues {...data} title={title} display={panel.display} />
-      {panel.display === "map" && data.isTruncated && <small class="quiet">Only the first {panel.limit} groups</small>}
+      {panel.display === "chart" ? <LinesView {...props} /> : <SeriesValues {...data} title={title} display={panel.display} />}
+      {data.isTruncated && <small class="quiet">Only the first {panel.limit} groups</small>}
     </>
   );
 }

@@ -7,7 +7,7 @@ import type { GaugePanel, PanelOf, Threshold } from "../types";
 import type { Values } from "../variables";
 import type { PanelKind, ViewProps } from "./kind";
 import { NoData } from "./no-data";
-import { expandQueries, firstQuery, queryInstant, queryRange } from "./promql";
+import { expandQueries, firstQuery, queryValues } from "./promql";
 import { unitFormat } from "./units";
 
 const MAX_GAUGES = 100;
@@ -21,15 +21,6 @@ export interface Reading {
   value: number;
 }
 
-const sum = (values: number[]) => values.reduce((total, value) => total + value, 0);
-const REDUCERS: Record<GaugePanel["reduce"], (values: number[]) => number> = {
-  last: (values) => values.at(-1)!,
-  mean: (values) => sum(values) / values.length,
-  min: (values) => Math.min(...values),
-  max: (values) => Math.max(...values),
-  sum,
-};
-
 export const gaugeKind: PanelKind<GaugePanel, Reading[]> = {
   defaultTitle: firstQuery,
   load: loadReadings,
@@ -38,12 +29,9 @@ export const gaugeKind: PanelKind<GaugePanel, Reading[]> = {
   toRows: readingRows,
 };
 
-export async function loadReadings({ queries, reduce }: PanelOf<"gauge" | "geomap">, values: Values, fetch: Fetch): Promise<Reading[]> {
-  const { series } = await (reduce === "last" ? queryInstant : queryRange)(queries, values, fetch);
-  return series.flatMap(({ name, labels, values }) => {
-    const present = values.filter((value) => value !== null);
-    return present.length ? { name, country: countryOf(labels), value: REDUCERS[reduce](present) } : [];
-  });
+export async function loadReadings(panel: PanelOf<"gauge" | "geomap">, values: Values, fetch: Fetch): Promise<Reading[]> {
+  const series = await queryValues(panel, values, fetch);
+  return series.flatMap(({ name, labels, value }) => (value === null ? [] : { name, country: countryOf(labels), value }));
 }
 
 export function readingRows(readings: readonly Reading[]): Rows {

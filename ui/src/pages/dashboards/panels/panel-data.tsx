@@ -24,7 +24,7 @@ interface Warned {
 
 /** Load the data of a panel while it is visible. `refreshSeconds` is the shortest pause; 0 loads only once. */
 export function usePanelData(panel: Panel, values: Values, refreshSeconds: number, isVisible = true) {
-  const { title, description, width, height, ...source } = panel;
+  const { title, description, width, height, notes, ...source } = panel;
   const key = isVisible ? JSON.stringify([source, [...values], range.value]) : "";
   const tenant = "own_metrics" in panel && panel.own_metrics ? OWN_TENANT : "";
   const load = async (fetch: Fetch) => {

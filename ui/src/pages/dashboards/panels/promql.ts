@@ -1,16 +1,21 @@
 /** Runs the PromQL queries of panels for the selected time range. */
 import type { Fetch } from "../../../api/query";
 import { displayName } from "../../../format";
-import { rangeBounds, rangeSeconds } from "../../../state/range";
-import type { Query, QueryPanel } from "../types";
+import { rangeBounds } from "../../../state/range";
+import type { GaugePanel, PanelOf, Query, QueryPanel } from "../types";
 import { type Values, expandQuery, expandText } from "../variables";
+import { type Timing, panelBounds, queryTiming, stepTimes, timeValues, timingOf } from "./timing";
 
 const PATH = "/prometheus/api/v1";
-const MAX_POINTS = 240;
-const STEPS = [5, 15, 30, 60, 120, 300, 600, 1800, 3600, 3 * 3600, 6 * 3600, 12 * 3600];
-const DAY = 86_400;
-/** How often OpenTelemetry's SDKs export metrics by default. */
-const EXPORT_SECONDS = 60;
+
+const sum = (values: number[]) => values.reduce((total, value) => total + value, 0);
+const REDUCERS: Record<GaugePanel["reduce"], (values: number[]) => number> = {
+  last: (values) => values.at(-1)!,
+  mean: (values) => sum(values) / values.length,
+  min: (values) => Math.min(...values),
+  max: (values) => Math.max(...values),
+  sum,
+};
 
 export type Labels = Record<string, string>;
 type Sample = [time: number, value: string];
@@ -43,7 +48,10 @@ export const firstQuery = ({ queries }: QueryPanel): string => queries[0]?.expr 
 /** Return a panel with the values of the variables in its queries, unless these read another tenant. */
 export function expandQueries<Panel extends QueryPanel>(panel: Panel, values: Values): Panel | undefined {
   if (panel.own_metrics) return undefined;
-  return { ...panel, queries: panel.queries.map((query) => ({ ...query, expr: expandQuery(query.expr, values) })) };
+  const text = (duration: string) => expandText(duration, values);
+  const queries = panel.queries.map((query) => ({ ...query, expr: expandQuery(query.expr, values), min_step: text(query.min_step) }));
+  const { min_interval, time_range, time_shift } = panel;
+  return { ...panel, queries, min_interval: text(min_interval), time_range: text(time_range), time_shift: text(time_shift) };
 }
 
 /** Evaluate queries at each step. Steps are multiples of their length, so that a refresh does not move the points. */
@@ -51,37 +59,69 @@ export function queryRange(
   queries: readonly Query[],
   values: Values,
   fetch: Fetch,
-  [from, to] = rangeBounds(),
-  step = stepSeconds(),
+  bounds = rangeBounds(),
+  step?: number,
 ): Promise<PromqlResult> {
-  const end = Math.floor(to / step) * step;
-  const start = Math.min(end, Math.ceil(from / step) * step);
-  const times = Array.from({ length: (end - start) / step + 1 }, (_, index) => start + index * step);
-  return evaluate(queries, values, times, (query) => fetch(`${PATH}/query_range`, { query, start, end, step }));
+  const timing = timingOf(rangeBounds());
+  return evaluate(queries, values, fetch, () => timing, stepTimes(bounds, step ?? timing.step));
 }
 
-/** Evaluate queries at the end of the time range. */
-export function queryInstant(queries: readonly Query[], values: Values, fetch: Fetch): Promise<PromqlResult> {
-  const time = Math.ceil(rangeBounds()[1]);
-  return evaluate(queries, values, [time], (query) => fetch(`${PATH}/query`, { query, time }));
+/** Evaluate the queries of a chart. They share the shortest of their steps, but each has its own `$__interval`. */
+export function queryLines(panel: QueryPanel, values: Values, fetch: Fetch): Promise<PromqlResult> {
+  const bounds = panelBounds(panel, values);
+  const timing = (query: Query) => queryTiming(panel, query, values, bounds);
+  const lines = panel.queries.filter(({ instant }) => !instant);
+  const step = Math.min(...(lines.length ? lines : panel.queries).map((query) => timing(query).step));
+  return evaluate(panel.queries, values, fetch, timing, stepTimes(bounds, step));
 }
 
+/** Return the series of a panel, each with the one value that its calculation makes of the time range. */
+export async function queryValues(panel: PanelOf<"gauge" | "geomap" | "table">, values: Values, fetch: Fetch) {
+  const bounds = panelBounds(panel, values);
+  const results = panel.queries.map(async (query, index) => {
+    const timing = queryTiming(panel, query, values, bounds);
+    // As in Grafana, the steps begin with the one that contains the start.
+    const times = stepTimes([Math.floor(bounds[0] / timing.step) * timing.step, bounds[1]], timing.step);
+    // The last step can be hours old. So the end counts too, unless the panel asks for whole steps.
+    const needsEnd = panel.reduce === "last" && !query.min_step && !panel.min_interval;
+    const variants = !query.instant && needsEnd ? [query, { ...query, instant: true }] : [query];
+    const { series } = await evaluate(variants, values, fetch, () => timing, times, panel.queries.length > 1);
+    const joined = new Map<string, PromqlSeries>();
+    for (const part of series) {
+      const key = JSON.stringify(part.labels);
+      joined.set(key, { ...part, values: [...(joined.get(key)?.values ?? []), ...part.values] });
+    }
+    return [...joined.values()].map(({ name, labels, values }) => {
+      const present = values.filter((value) => value !== null);
+      return { query: index, name, labels, value: present.length ? REDUCERS[panel.reduce](present) : null };
+    });
+  });
+  return (await Promise.all(results)).flat();
+}
+
+/** The value of an instant query is that at the end of the time range, and stands at the last of `times`. */
 async function evaluate(
   queries: readonly Query[],
   values: Values,
-  times: number[],
-  send: (query: string) => Promise<Response>,
+  fetch: Fetch,
+  timing: (query: Query) => Timing,
+  { times, step }: { times: number[]; step: number },
+  hasSeveralQueries = queries.length > 1,
 ): Promise<PromqlResult> {
-  const allValues = new Map([...values, ...timeValues()]);
   const warnings = new Set<string>();
-  const series = queries.map(async ({ expr, legend }, query) => {
+  const [start, end] = [times[0]!, times.at(-1)!];
+  const series = queries.map(async (definition, index) => {
+    const { expr, legend, instant } = definition;
     if (!expr.trim()) return [];
-    const answer = await send(expandQuery(expr, allValues));
+    const query = expandQuery(expr, new Map([...values, ...timeValues(timing(definition))]));
+    const answer = await (instant
+      ? fetch<Response>(`${PATH}/query`, { query, time: Math.ceil(timing(definition).bounds[1]) })
+      : fetch<Response>(`${PATH}/query_range`, { query, start, end, step }));
     for (const warning of answer.warnings ?? []) warnings.add(warning);
     return samplesOf(answer.data).map(({ labels, samples }) => {
-      const byTime = new Map(samples);
-      const name = seriesName(expandText(legend, values), labels) || (queries.length > 1 ? expr : "value");
-      return { query, name, labels, values: times.map((time) => finiteNumber(byTime.get(time))) };
+      const byTime = new Map(samples.map(([time, value]) => [instant ? end : time, value]));
+      const name = seriesName(expandText(legend, values), labels) || (hasSeveralQueries ? expr : "value");
+      return { query: index, name, labels, values: times.map((time) => finiteNumber(byTime.get(time))) };
     });
   });
   return { times, series: (await Promise.all(series)).flat(), footnote: [...warnings].join(" ") };
@@ -98,24 +138,6 @@ function samplesOf(data: Response["data"]): { labels: Labels; samples: Sample[] 
     default:
       return [{ labels: {}, samples: [data.result] }];
   }
-}
-
-function stepSeconds(): number {
-  const shortest = rangeSeconds.value / MAX_POINTS;
-  return STEPS.find((step) => step >= shortest) ?? Math.ceil(shortest / DAY) * DAY;
-}
-
-function timeValues(): [name: string, values: string[]][] {
-  const [step, length] = [stepSeconds(), Math.ceil(rangeSeconds.value)];
-  return Object.entries({
-    __interval: `${step}s`,
-    __interval_ms: `${step * 1000}`,
-    // A rate needs several points, and windows must overlap so that no increase falls between two of them.
-    __rate_interval: `${Math.max(step + EXPORT_SECONDS, 4 * EXPORT_SECONDS)}s`,
-    __range: `${length}s`,
-    __range_s: `${length}`,
-    __range_ms: `${length * 1000}`,
-  }).map(([name, value]) => [name, [value]]);
 }
 
 /** Fill in `{{label}}`. Without a template, name a series by the value of its only label, or by all labels. */

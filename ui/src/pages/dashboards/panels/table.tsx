@@ -5,7 +5,7 @@ import type { PanelOf } from "../types";
 import { expandText } from "../variables";
 import type { PanelKind, ViewProps } from "./kind";
 import { NoData } from "./no-data";
-import { expandQueries, firstQuery, queryInstant } from "./promql";
+import { expandQueries, firstQuery, queryValues } from "./promql";
 import { unitFormat } from "./units";
 
 /** Longer tables only render the rows at the scroll position of the page. The CSV file has all. */
@@ -25,8 +25,9 @@ interface Data {
 
 export const tableKind: PanelKind<PanelOf<"table">, Data> = {
   defaultTitle: firstQuery,
-  async load({ queries }, values, fetch) {
-    const { series } = await queryInstant(queries, values, fetch);
+  async load(panel, values, fetch) {
+    const { queries } = panel;
+    const series = await queryValues(panel, values, fetch);
     // Rows are joined without the name of the metric, unless one query returns several metrics.
     const metrics = new Set(series.map(({ query, labels }) => `${query} ${labels["__name__"]}`));
     const showsMetric = metrics.size > new Set(series.map(({ query }) => query)).size;
@@ -36,7 +37,7 @@ export const tableKind: PanelKind<PanelOf<"table">, Data> = {
     for (const each of series) {
       const cells = labels.map((label) => each.labels[label] ?? "");
       const row = rows.get(JSON.stringify(cells)) ?? { labels: cells, values: queries.map(() => null) };
-      row.values[each.query] = each.values[0] ?? null;
+      row.values[each.query] = each.value;
       rows.set(JSON.stringify(cells), row);
     }
     const headings = queries.map(
