@@ -13,7 +13,7 @@ interface Props {
 export function ImportNotes({ subject, notes, dismiss }: Props) {
   if (notes.length === 0) return null;
   return (
-    <Menu label={`Import notes of ${subject}`} button={<Icon name="warning" />} class="ghost warn" isForm>
+    <Menu label={`Import notes of ${subject}`} button={<Icon name="errors" />} class="ghost" isForm>
       <ul class="import-notes" tabIndex={0}>
         {notes.map((note) => (
           <li key={note}>{note}</li>

@@ -47,6 +47,7 @@ export function PanelCard({ panel, index, values, refreshSeconds, isTarget, acti
   const { width, height } = draggedSize ?? panel;
   const title = panelTitle(panel, values);
   const description = expandText(panel.description, values);
+  const ownRange = "queries" in panel && describePanelRange(panel, values);
   const { toRows, link, expand } = kindOf(panel);
   const expanded = expand?.({ ...panel, id: "", title }, values);
   const explain = explainSubject(expanded);
@@ -66,7 +67,6 @@ export function PanelCard({ panel, index, values, refreshSeconds, isTarget, acti
       <header>
         {actions && <MoveHandle {...{ title, index }} aim={actions.aim} move={actions.move} />}
         <h2 title={description || title}>{title}</h2>
-        {"queries" in panel && <small class="quiet">{describePanelRange(panel, values)}</small>}
         <ImportNotes subject={title} notes={panel.notes} dismiss={actions?.dismissNotes} />
         {(actions || toRows || link || description) && (
           <ChartMenu title={title} panel={expanded}>
@@ -90,6 +90,7 @@ export function PanelCard({ panel, index, values, refreshSeconds, isTarget, acti
           </ChartMenu>
         )}
       </header>
+      {ownRange && <small class="quiet panel-range">{ownRange}</small>}
       {!isHeading && (isVisible || loaded) && <PanelContent {...{ panel, values, query, isTable }} />}
       {actions && <ResizeHandle title={title} size={panel} preview={setDraggedSize} resize={actions.resize} />}
     </section>
