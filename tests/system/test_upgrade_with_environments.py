@@ -11,7 +11,7 @@ from tests.support.polling import eventually
 from tests.support.spans import CLIENT, SECOND, SERVER, request, span
 from tests.system import test_upgrade_with_logs as with_logs
 from tests.system.api import wait_for_rollup
-from tests.system.test_upgrade_with_state import client_of, uses_native
+from tests.system.test_upgrade_with_state import assert_contains, client_of, uses_native
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
@@ -91,4 +91,4 @@ def test_requests_and_calls_keep_their_environment_and_class(server, environment
 def test_maps_and_the_minimum_of_people_stay(server):
     panels = server.get_json("/api/v1/dashboards/world")["dashboard"]["panels"]
 
-    assert [{key: panel[key] for key in saved} for panel, saved in zip(panels, PANELS, strict=True)] == PANELS
+    assert_contains(panels, PANELS)
