@@ -71,8 +71,8 @@ class MessageCensor(Censor):
         return result
 
     def _list_personal_texts(self, record: Any) -> list[str]:
-        """Return the values of the attributes that the preset or `geo` will drop from a log record."""
-        attributes = (item for item in record.attributes if masks_repeats(self.rules.for_attribute(item.key)))
+        """Return the values of the attributes that the rules will hide in a log record."""
+        attributes = (item for item in record.attributes if masks_repeats(item.key, self.rules.for_attribute(item.key)))
         values = (read_value(attribute.value) for attribute in attributes)
         return select_texts(value for value in values if not is_impersonal(value))
 

@@ -10,7 +10,7 @@ lazy from spanhouse_native import PrivacyRewriter
 from spanhouse_collector.exporter.canonical import canonicalize_request
 from spanhouse_collector.privacy.geo import GeoFile
 from spanhouse_collector.privacy.messages import MessageCensor
-from spanhouse_collector.privacy.rules import Hits, Rules, Steps
+from spanhouse_collector.privacy.rules import Hits, Rules, Steps, masks_repeats
 from spanhouse_collector.privacy.schema import list_fields
 from spanhouse_collector.privacy.series import merge_points
 from spanhouse_collector.privacy.suffix_key import SuffixKey
@@ -20,6 +20,7 @@ _TYPE_INDEXES = {name: index for index, name in enumerate(list_fields())}
 _ITEM_ACTIONS = ("drop_spans", "drop_logs", "drop_metrics")
 
 type _Counters = dict[tuple[str, str], int]
+type _Step = tuple[str, int, int, bool, bool]
 
 
 class Rewritten(NamedTuple):
@@ -89,8 +90,9 @@ class _NativeCensor(MessageCensor):
         key = next((rule.key for rule in self.rules.rules if rule.key), b"")
         return PrivacyRewriter(types, item_rules, key, bool(self.rules.scrubbing), self.rules.has_member_rules)
 
-    def describe_steps(self, key: str, in_body: bool) -> list[tuple[str, int, int, bool]]:
-        return self._describe(self.rules.for_attribute(key, in_body))
+    def describe_steps(self, key: str, in_body: bool) -> list[_Step]:
+        steps = self.rules.for_attribute(key, in_body)
+        return self._describe(steps, masks_repeats(key, steps))
 
     def rewrite_attribute(self, data: bytes, is_label: bool, is_of_call: bool) -> bytes | None:
         attribute = KeyValue.FromString(data)
@@ -112,9 +114,9 @@ class _NativeCensor(MessageCensor):
         self.has_merged_points |= merge_points(metric)
         return metric.SerializeToString()
 
-    def _describe(self, steps: Steps) -> list[tuple[str, int, int, bool]]:
+    def _describe(self, steps: Steps, is_hidden_in_message: bool = False) -> list[_Step]:
         descriptions = []
         for rule in steps:
             counter = self._counters.setdefault((rule.origin, rule.action), len(self._counters))
-            descriptions.append((rule.action, rule.length or rule.rank, counter, rule.is_preset))
+            descriptions.append((rule.action, rule.length or rule.rank, counter, rule.is_preset, is_hidden_in_message))
         return descriptions

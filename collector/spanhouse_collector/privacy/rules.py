@@ -23,11 +23,17 @@ from functools import cached_property
 
 from spanhouse_collector.privacy import actions
 from spanhouse_collector.privacy.names import URL_SECRET, translate_name
+from spanhouse_collector.privacy.repeats import MESSAGE_KEYS
 
 _MATCH_NOTHING = "(?!)"
 # Senders choose the names of attributes, so the cache needs limits.
 _MAX_CACHED_KEYS = 10_000
 _MAX_CACHED_LENGTH = 512
+_HIDING = ("drop", "geo", "mask", "hash")
+# A template equals its message if it has no parameters.
+_MESSAGE_COPIES = MESSAGE_KEYS.union(
+    ("log.record.original", "{OriginalFormat}", "message_template.text", "MessageTemplate", "@mt")
+)
 # Results are matched with the definitions of checks by these attributes, so `scrub` leaves them.
 CHECK_KEYS = frozenset(
     {"check.name", "check.step", "check.location", "check.fingerprint", "check.digest", "spanhouse.agent.location"}
@@ -129,9 +135,12 @@ def is_dropped_by_preset(steps: Steps) -> bool:
     return is_dropping(steps) and steps[-1].is_preset
 
 
-def masks_repeats(steps: Steps) -> bool:
-    """Return whether a dropped value is also masked in the message of its log record."""
-    return is_dropped_by_preset(steps) or is_locating(steps)
+def masks_repeats(key: str, steps: Steps) -> bool:
+    """Return whether a value is also masked in the message of its log record.
+
+    A rule for `*` does not say that a value is personal, and a copy of the message would mask all of it.
+    """
+    return key not in _MESSAGE_COPIES and any(rule.action in _HIDING and "*" not in rule.patterns for rule in steps)
 
 
 def inherit(steps: Steps, outer_steps: Steps) -> Steps:

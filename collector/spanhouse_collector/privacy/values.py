@@ -48,7 +48,7 @@ class Censor:
     def __init__(self, rules: Rules) -> None:
         self.rules = rules
         self.hits: Hits = Counter()
-        self._removed: list[Any] = []  # the members that the preset or `geo` has dropped
+        self._removed: list[Any] = []  # the members that a message must not repeat
         self._addresses: list[tuple[int, bytes]] = []
 
     def take_addresses(self) -> list[tuple[int, bytes]]:
@@ -101,13 +101,14 @@ class Censor:
             if not self.drops(member_steps, member):
                 new_name = name if place == "line" else self.scalar(name, self.rules.scrubbing)
                 members.append((new_name, self.value(member_key, member, member_steps, place, depth - 1)))
-            elif masks_repeats(member_steps):
+            if masks_repeats(member_key, member_steps) and not is_impersonal(member):
                 self._removed.append(member)
         if key is None and (removed := self._removed[earlier_removals:]):
             texts = select_texts(removed)
             for index, (name, member) in enumerate(members):
-                if name in MESSAGE_KEYS and isinstance(member, str):
-                    members[index] = name, mask_repeats(member, texts)
+                if name in MESSAGE_KEYS and isinstance(member, str) and mask_repeats(member, texts) != member:
+                    # `scrub` comes first, because it would not recognize an address with a mask in it.
+                    members[index] = name, mask_repeats(self.scalar(member, self.rules.scrubbing), texts)
         return Members(members)
 
     def _line(self, text: Any, depth: int) -> Any:

@@ -33,6 +33,8 @@ pub struct Step {
     pub action: Action,
     pub counter: usize,
     pub is_preset: bool,
+    /// Whether the value is also masked in the message of its log record. All steps of a value agree.
+    pub masks_repeats: bool,
     /// Whether the dropped value is an address to locate. Of several in a message, the lowest `rank` counts.
     pub is_geo: bool,
     pub rank: u32,

@@ -29,7 +29,7 @@ impl Rewrite<'_, '_> {
             self.output.extend_from_slice(sent);
             return Ok(());
         }
-        if owner == Owner::Record && (steps[0].is_preset || steps[0].is_geo) && steps[0].action != Action::Scrub {
+        if owner == Owner::Record && steps[0].masks_repeats {
             self.note_removed(&value.text());
         }
         if self.may_change_pairs(&steps, value)? {

@@ -108,7 +108,7 @@ impl Search<'_, '_, '_> {
                 let result = self.rewrite.locate_value(steps[0], Value::String(&value));
                 result.map_err(|error| self.error = Err(error)).ok()?;
             }
-            if steps[0].is_preset || steps[0].is_geo {
+            if steps[0].masks_repeats {
                 self.rewrite.note_removed(&value);
             }
         } else {
@@ -137,6 +137,9 @@ impl Search<'_, '_, '_> {
         if !only_scrubs(steps) {
             // A member may inherit `scrub` from its object.
             (!is_readable || !self.rewrite.settings.scrubs || is_clean(value)).then_some(())?;
+            if steps[0].masks_repeats {
+                self.rewrite.note_removed(&value.text());
+            }
             texts = Default::default();
             value = self.rewrite.apply(steps, value, &mut texts)?;
         }

@@ -31,7 +31,7 @@ const MAX_CACHED_KEYS: usize = 10_000;
 const MAX_CACHED_LENGTH: usize = 512;
 
 /// An action, the length for `truncate` or rank for `geo`, the number of its counter, and whether it is of the preset.
-type StepDescription = (String, u32, usize, bool);
+type StepDescription = (String, u32, usize, bool, bool);
 /// Number, wire type, whether it is repeated, kind, and the index of its type or the name and the rules of its text.
 type FieldDescription = (usize, u8, bool, String, usize, String, Vec<StepDescription>);
 type ItemRuleDescription = (String, usize, Vec<(String, Vec<String>)>);
@@ -186,7 +186,7 @@ struct Rewrite<'a, 'py> {
     series_changes: usize,
     suffix_hmac: Hmac<Sha256>,
     has_series: bool,
-    /// The values that the preset or `geo` has removed from the current log record, whose message may repeat them.
+    /// The values that rules have hidden in the current log record, whose message may repeat them.
     removed: Vec<Vec<u8>>,
     locate: Option<&'a Bound<'py, PyAny>>,
     locations: &'a mut LocationCache,
@@ -225,11 +225,12 @@ impl Rewrite<'_, '_> {
 
 fn read_steps(descriptions: Vec<StepDescription>) -> Steps {
     let mut steps = Steps::default();
-    for (step, (action, argument, counter, is_preset)) in steps.iter_mut().zip(descriptions) {
+    for (step, (action, argument, counter, is_preset, masks_repeats)) in steps.iter_mut().zip(descriptions) {
         *step = Step {
             action: Action::new(&action, argument),
             counter,
             is_preset,
+            masks_repeats,
             is_geo: action == "geo",
             rank: argument,
         };

@@ -82,6 +82,22 @@ def test_message_does_not_repeat_a_dropped_value(strict):
     assert [item.body.string_value for item in records] == ["*** left", "alice"]
 
 
+@pytest.mark.parametrize("action", ["drop", "mask", "hash"])
+def test_message_does_not_repeat_a_value_that_a_rule_of_the_user_hides(action):
+    rules, attributes = f"{action}: customer.email", {"customer.email": "al@shop.example"}
+    line = rewrite_body(rules, json.dumps({"msg": "paid by al@shop.example", **attributes}))
+    sent = logs_request({"shop": [record("paid by al@shop.example", attributes=attributes)]})
+    (stored,) = rewrite(rules, LOGS, sent).resource_logs[0].scope_logs[0].log_records
+    assert json.loads(line)["msg"] == stored.body.string_value == "paid by ***"
+
+
+@pytest.mark.parametrize("rules", ["[{keep: body}, {drop: '*'}]", "drop: log.record.original"])
+def test_message_stays_if_a_rule_drops_its_copy_or_all_attributes(rules):
+    sent = logs_request({"shop": [record("order paid", attributes={"log.record.original": "order paid"})]})
+    (stored,) = rewrite(rules, LOGS, sent).resource_logs[0].scope_logs[0].log_records
+    assert (stored.body.string_value, len(stored.attributes)) == ("order paid", 0)
+
+
 def test_peer_stays_only_if_it_is_a_server(strict):
     spans = [span(kind=kind, attributes={"network.peer.address": "10.0.0.1"}) for kind in (CLIENT, SERVER)]
     stored = rewrite(strict, TRACES, request({"shop": spans})).resource_spans[0].scope_spans[0].spans
