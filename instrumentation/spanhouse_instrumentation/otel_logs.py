@@ -8,12 +8,12 @@ if TYPE_CHECKING or find_spec("opentelemetry.logs") is None:
     from opentelemetry import _logs as api
     from opentelemetry._logs import SeverityNumber, get_logger
     from opentelemetry.sdk._logs import LoggerProvider, LogRecordProcessor, ReadWriteLogRecord
-    from opentelemetry.sdk._logs.export import BatchLogRecordProcessor
+    from opentelemetry.sdk._logs.export import BatchLogRecordProcessor, SimpleLogRecordProcessor
 else:
     from opentelemetry import logs as api
     from opentelemetry.logs import SeverityNumber, get_logger
     from opentelemetry.sdk.logs import LoggerProvider, LogRecordProcessor, ReadWriteLogRecord
-    from opentelemetry.sdk.logs.export import BatchLogRecordProcessor
+    from opentelemetry.sdk.logs.export import BatchLogRecordProcessor, SimpleLogRecordProcessor
 
 __all__ = [
     "BatchLogRecordProcessor",
@@ -21,6 +21,7 @@ __all__ = [
     "LoggerProvider",
     "ReadWriteLogRecord",
     "SeverityNumber",
+    "SimpleLogRecordProcessor",
     "api",
     "get_logger",
     "is_exporting",

@@ -36,9 +36,19 @@ def redirect(exporter: Any, signal: Signal, settings: Settings, censor: Censor) 
         exporter.export = _export_spans
     elif signal == "metrics":
         program.exports_metrics = True
-        exporter.export = partial(_export_metrics, exporter.export, censor)
+        censor_metric_exporter(exporter, censor)
     else:
-        exporter.export = partial(_export_logs, exporter.export, settings, censor)
+        censor_log_exporter(exporter, settings, censor)
+
+
+def censor_metric_exporter(exporter: Any, censor: Censor) -> Any:
+    exporter.export = partial(_export_metrics, exporter.export, censor)
+    return exporter
+
+
+def censor_log_exporter(exporter: Any, settings: Settings, censor: Censor) -> Any:
+    exporter.export = partial(_export_logs, exporter.export, settings, censor)
+    return exporter
 
 
 def _export_spans(spans: Sequence[ReadableSpan]) -> SpanExportResult:

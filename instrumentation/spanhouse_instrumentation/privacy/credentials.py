@@ -1,74 +1,235 @@
-"""The default actions that mask credentials and the literals of SQL, and leave the rest of a value readable."""
+"""Recognition of credentials in texts and by their names, which the server and `spanhouse-run` mask by default.
+
+This is the part of `scrub` that finds secrets, but it must leave all that is harmless. So a name only says how much a
+value must look like a credential: `password=winter` is one, `token=winter` is not, but `token=winter26` is, and in
+prose only a random text is, as in `invalid token c8Hv52yMe0Ri74kD`.
+"""
 
 from __future__ import annotations
 
 import re
-from typing import Any
+from collections.abc import Callable
+from functools import lru_cache, partial
+from string import ascii_letters, ascii_lowercase, ascii_uppercase
 
-from spanhouse_instrumentation.privacy.pairs import MASK, Change, change_pairs
-from spanhouse_instrumentation.privacy.query_secrets import mask_query_secrets
-from spanhouse_instrumentation.privacy.scrubbing import UNPAIRED_SECRETS, change_strings, replace_tokens
-from spanhouse_instrumentation.privacy.sql_literals import mask_literals, mask_quoted_sql
+from .pairs import Change, change_pairs
+from .recognition import is_placeholder
+from .scrubbing import UNPAIRED_SECRETS, change_strings, replace_tokens
 
-STATEMENT_KEYS = ("db.query.text", "db.statement")
-SECRET_KEYS = ("*[Pp]assword", "*[Ss]ecret", "*api[_-]key", "*api[Kk]ey", "*[Aa]uthorization", "*[Cc]ookie")
-TOKEN_KEYS = ("*[Tt]oken",)
+Test = Callable[[str], bool]
+Exemption = Callable[[str, str], bool]
 
-_MIN_TOKEN_LENGTH = 16  # shorter ones are words of a parser or a model, or currencies
-_SECRET_NAME = re.compile(r"(?:passw(?:or)?d|secret|api[_-]?key|authorization|cookie|(token))\Z", re.IGNORECASE)
-# A word of at least 16 characters is taken for random if it has a digit or a capital, unlike `confirmation-sent`.
-_RANDOM = r"(?=[\w.:~%=-]{0,200}[0-9A-Z])[\w.:~%=-]{16,}"
-# The webhooks of Slack, Discord and others, links to reset a password, the bots of Telegram, and tokens as users.
-_SECRET_IN_URL = re.compile(
-    r"(/(?:services/T[A-Z0-9]+/B[A-Z0-9]+"
-    r"|(?i:(?:[a-z]{1,20}[_-])?(?:(?:web)?hooks?|token|secret|api[_-]?key|password|reset|confirm|verify|activate|invite"
-    r"|magic|unsubscribe)(?:[_-][a-z]{1,20})?)(?:/(?:\d{1,20}|[\w-]{1,15})){0,2})/"
-    rf"|/bot(?=\d+(?::|%3A))|://(?=[\w.~%-]{{20,200}}@)){_RANDOM}",
-    re.ASCII,
+TOKEN = "[token]"  # noqa: S105
+_MAX_NAME_LENGTH = 64  # of the end of a name, which says what its value is
+_MIN_TOKEN_LENGTH = 16  # where only the look of a value tells, because shorter ids and codes look random too
+
+_PASSWORD = "passw(?:or)?d|passphrase|pwd"  # noqa: S105
+_KEY = "(?:api|access|account|app|auth|encryption|license|master|private|secret|signing|subscription)[ ._-]?key"
+_ISSUED = "(?:access|api|auth|bearer|[cx]srf|refresh|security|session)[ ._-]?token|(?:api|app|client)[ ._-]?secret"
+_NAME = f"{_PASSWORD}|{_KEY}|token|secret|authorization|cookies?|credentials?|jwt|jsessionid|phpsessid"
+# These mean a credential only in the query of a URL.
+_PARAMETER = "key|code|sig|signature|session|sessionid|sid|ticket|otp|appid|samlresponse"
+_VENDOR = r"gh[opsur]_|github_pat_|glpat-|xox[abeprs]-|[rs]k_live_|sk_test_|sk-"
+_WEBHOOK = r"slack\.com/services/\w+/\w+/|\.com/api/webhooks/\d+/|telegram\.org/bot\d+:"
+
+KEYWORDS = [
+    "token|secret|pass|pwd|cookie|auth|credential|jwt|bearer|basic|eyj|identified|sessid|spanhouse_|thin:"
+    "|key|code=|sig=|signature|session=|sessionid|sid=|ticket=|otp=|appid=|samlresponse"
+    r"|slack\.com/|/webhooks/|telegram\.org/"
+    rf"|@tcp|@unix|:\\/|:\\\\|\\u00[34]|{_VENDOR}",
+    r"://[^\s@]*@",  # by itself, because the search is much faster for plain texts
+]
+"""Each serialized field with a credential matches one of these in lower case, and also `SUSPECT`."""
+SUSPECT = "|".join(
+    (
+        # In protobuf, 0x12 follows the key of an attribute, and 0x0A is the tag of that key.
+        rf"""(?:{_NAME})(?:[._]value)?(?:[\x12\x1b>]|\\u001b|%3d|%5d|\\*["'`\]]? *[=:]|',)""",
+        r"""(?:pass|auth)(?:\x12|(?: *=|\\*["'] *:) *[^\s,]{6}|:[a-z][^\s,]{5})|--[\w-]*(?:pass|auth)\b""",
+        rf"(?s:^\x12.*(?:{_NAME}|pass|auth))|cookies(?:\.|\x12)",
+        rf"""(?:{_NAME}) +(?:is \S{{6}}|[^\s/]\S{{{_MIN_TOKEN_LENGTH - 1}}})|--[\w-]*(?:{_NAME}|signature)""",
+        rf"(?:[?&#;]|-|\\u0026|, |(?s:query\x12.{{3,8}}))(?:{_PARAMETER})=[^\s&]{{{_MIN_TOKEN_LENGTH}}}",
+        r":\\*/\\*/[^\s@]*@|@(?:tcp|unix)\(|:thin:|\\u00(?:3d|40)",
+        rf"(?:bearer|basic)(?:\s|\\[nt])+[\w.~+/=-]{{8}}|eyj[\w-]{{8,}}\.|(?:{_VENDOR}|spanhouse_)[\w-]{{20}}",
+        _WEBHOOK,
+        r"(?:password|identified(?: with \w+)? by) '|signature',|private key-",
+        r"""(?s:^.{0,8}|\x12.{2,7}|["\n]|\\n|\d )auth [^\s"]+(?: [^\s"]+)?(?:$|["\\\r\n\x12])""",
+    )
 )
-_USER_AND_PASSWORD = re.compile(
-    r'(?<=://)(?:[^/\s:"?#]{0,256}:(?!\d+[?#])[^/\s"]{1,256}|[^/\s:"?#@]{0,256}:(?!\d*[/?#])[^\s"@]{1,256})@'  # no port
+
+# Flags, counts, states, what another program has masked, and the message of a form about its field.
+_NO_VALUE = re.compile(
+    r"""[\s*•#?.…"'()<>\[\]{}_-]*"""
+    r"|\W*(?:true|false|yes|no|on|off|null|nil|none|undefined|unknown|empty|missing|(?:not |un)?set|required|invalid"
+    r"|expired|ok|(?:en|dis)abled|redacted|filtered|hidden|masked|scrubbed|token|x{3,}|\d{1,3}|\d+\.\d+(?:m?s)?)\W*"
+    r"|(?:\[token\]|\*\*\*)~[0-9a-f]{16}"
+    r"|\W{0,8}(?:(?:this|the|your) [\w ]{0,32} |[\w ]{0,32}(?:password|token|secret|key)s?:? )?"
+    r"(?:must|should|cannot|can't|is|does not|too) .{0,128}",
+    re.IGNORECASE,
 )
-_NO_WORD = re.compile(r"[0-9_+=]|.[A-Z]")
-# Each text with a credential matches this in lower case, and most others do not.
-_MARKER = re.compile(
-    "@|bearer|basic|eyj|pass|pwd|secret|token|sig|key|auth|cookie|credential|srf|jwt|otp|sess|saml|appid|code|ticket"
-    "|identified|/services/|/bot|hook|reset|confirm|verify|activate|invite|magic|unsubscribe"
+_NO_PASSWORDS = ("", "[password]", "<password>", "REDACTED", "x-oauth-basic")
+_RUN = re.compile(r"[A-Za-z0-9]{6,}")
+_WORDS = re.compile(r"[A-Z]{0,4}[a-z]{2,15}(?:[A-Z]{1,4}[a-z]{2,15})*|[A-Z]{1,15}|\d{1,7}")
+_NUMBERED_WORDS = re.compile(rf"(?:(?:{_WORDS.pattern})(?:\d{{1,4}}|\Z)){{1,2}}")
+_VALUE = r"(?P<value>[\w+/.~=%-]*[\w+/=])"
+_URL_PASSWORD = re.compile(
+    r'(?:(?<=://)[^/\s:"\[]{0,256}:(?!\d*/|\d+[?#,;&])|:thin:\w{1,64}/)'  # not a port
+    r'(?P<value>[^\s"@]{0,256}(?:@[^\s"@/?,;]{0,64}){0,8})(?=@(?!sha256:))'
 )
+# In these URLs, a password can look like a port and a path. After a port, an @ can only be in a parameter.
+_SERVER_PASSWORD = re.compile(
+    r'\b(?:postgres|mysql|mariadb|mongodb|redis|amqp|mssql|oracle|clickhouse|nats|smtp)[\w+]{0,16}://[^/\s:"\[@]{0,256}:'
+    r'(?!\d+[/?,;][^\s"@]{0,256}=[^=@])(?P<value>[^\s"@]{1,256})(?=@)'
+)
+_DSN_PASSWORD = re.compile(r'(?<![\w.-])[\w.-]{1,64}:(?P<value>[^\s:"]{1,256})(?=@(?:tcp|unix)\()')
+# Each pattern with a text that all its matches contain, because the searches are slow.
+_UNNAMED_TOKENS = (
+    ("@", re.compile(r"://(?P<value>[\w-]{20,256})(?=(?::|:x-oauth-basic)?@)")),  # in place of a user
+    ("/", re.compile(rf"(?:{_WEBHOOK})(?P<value>[\w-]{{16,}})")),
+    ("=", re.compile(rf"(?:[?&#;]|x-amz-|x-goog-|, (?=signature))(?:{_PARAMETER})={_VALUE}", re.IGNORECASE)),
+    ("", re.compile(rf"\b(?P<value>(?:{_VENDOR})[\w-]{{20,}}|spanhouse_(?:agent_)?[\w-]{{43}}(?![\w-]))")),
+)
+_NAME_END = re.compile(_NAME)
+_NAME_CHARACTERS = ascii_letters + "_-"
+# What follows the name in a tuple of Python, an element of XML, a header that Go prints, and an encoded query.
+_OTHER_VALUE = re.compile(
+    r"', b?'([^'\n]{1,4096})(?='\))|>([^<>\n]{1,4096})(?=</)|:\[([^\[\]\n]{1,4096})"
+    r"|(?:%5[Dd]=|(?:%5[Dd])?%3[Dd])((?:(?!%26)[\w+.~%-]){1,4096})"
+)
+_PROSE_VALUE = re.compile(r"""(?P<sign>: +| is | )["']?(?P<value>[^\s"'\\]{0,4096}[^\s"'\\.,;:)\]}])""")
+_CODE = re.compile(r"(?<= = )[A-Za-z_][\w.]{0,64}[(\[]|[a-z]{1,32}[_.][A-Za-z_.]{1,64}[(\[]")  # a call or an index
+_ASCII_LOWER = str.maketrans(ascii_uppercase, ascii_lowercase)  # unlike `lower`, it keeps all positions
 
 
-def mask_text(value: Any) -> Any:
-    """Mask the credentials within a text, and the literals of the SQL that it quotes."""
-    return _mask_credentials(mask_quoted_sql(value)) if isinstance(value, str) else value
+def mask_credentials(text: str, is_exempt: Exemption = lambda name, value: False) -> str:
+    """Replace the credentials in a text by [token], and passwords in URLs by [password]. is_exempt: spares a pair."""
+    masked = change_strings(text, partial(_mask_text, is_exempt=is_exempt))
+    # With escapes, each string of JSON was read by itself.
+    return _mask_pairs(masked, is_exempt) if "\\" in text else masked
 
 
-def mask_statement(value: Any) -> Any:
-    return _mask_credentials(mask_literals(value)) if isinstance(value, str) else value
+def is_credential(name: str, value: str) -> bool:
+    """Return whether the whole value of an attribute, member or pair is a credential."""
+    test = _select_test(name[-_MAX_NAME_LENGTH:])
+    return test is not None and not _stands_for_value(value) and test(value)
 
 
-def mask_secret(value: Any) -> Any:
-    """Mask a whole text. Other types are facts about a secret, as in `has_password`."""
-    return MASK if isinstance(value, (str, bytes)) and value else value
-
-
-def mask_token(value: Any) -> Any:
-    return MASK if isinstance(value, (str, bytes)) and len(value) >= _MIN_TOKEN_LENGTH else value
-
-
-def _mask_credentials(text: str) -> str:
-    if not _MARKER.search(text.lower()):
-        return text
-    return change_pairs(change_strings(text, _mask_values), _find_change)
-
-
-def _mask_values(text: str) -> str:
-    text = replace_tokens(text, UNPAIRED_SECRETS, lambda word: bool(_NO_WORD.search(word)))
-    text = _SECRET_IN_URL.sub(r"\1REDACTED", mask_query_secrets(text))
-    return _USER_AND_PASSWORD.sub("REDACTED:REDACTED@", text)
-
-
-def _find_change(name: str) -> tuple[Change, bool] | None:
-    """Return the change for a pair, such as a member of JSON or of a dictionary."""
-    if match := _SECRET_NAME.search(name):
-        return mask_token if match[1] else mask_secret, True
+@lru_cache(maxsize=4096)
+def _select_test(name: str) -> Test | None:
+    words = re.sub(r"[\W_]+|(?<=[a-z])(?=[A-Z])", " ", name).lower().strip().removesuffix(" value")
+    for pattern, test in _TESTS:
+        if re.search(f"(?:{pattern})$", words):
+            return test
     return None
+
+
+def _stands_for_value(value: str) -> bool:
+    return bool(_NO_VALUE.fullmatch(value)) or is_placeholder(value, 0, 0)
+
+
+def _is_more_than_words(value: str) -> bool:
+    """Return False for `EOF`, `default-token-x7k2p` and `java.io.IOException`, and True for `winter26`."""
+    return not all(map(_WORDS.fullmatch, _RUN.findall(value)))
+
+
+def _is_random(value: str) -> bool:
+    """Return False also for `winter26` and `OAuth2Exception`."""
+    return not all(map(_NUMBERED_WORDS.fullmatch, _RUN.findall(value)))
+
+
+# The first pattern that matches the last words of a name decides.
+_TESTS: tuple[tuple[str, Test | None], ...] = (
+    # Positions in lists, ids of operations, and the tokens of language models.
+    (r"(?:page|next|pagination|continuation|resume|sync|cancellation|idempotency|request|lock|fencing) ?token", None),
+    (r"\b(?:first|last|per|output|input) token", None),
+    (r"^(?:old)?pwd", lambda value: not value.startswith("/")),  # also the working directory
+    (r"api ?key", lambda value: not re.fullmatch("[A-Z_]+", value)),  # also the type of a request to Kafka
+    (f"{_PASSWORD}|{_ISSUED}", bool),
+    (r"authorization", lambda value: " " in value or _is_more_than_words(value)),
+    (r"cookies?", lambda value: "=" in value or _is_more_than_words(value)),
+    (rf"{_NAME}|\bpass", _is_more_than_words),
+    (r"\bauth|\bcookies .+", _is_random),
+)
+
+
+def _mask_text(text: str, is_exempt: Exemption) -> str:
+    text = replace_tokens(text, UNPAIRED_SECRETS, _is_bearer_token)
+    for marker, pattern in _UNNAMED_TOKENS:
+        if marker in text:
+            text = pattern.sub(lambda match: _replace(match) if _is_token(match["value"]) else match[0], text)
+    if "@" in text:
+        text = _SERVER_PASSWORD.sub(_mask_password, text)
+        text = _URL_PASSWORD.sub(lambda match: match[0] if _is_path(match["value"]) else _mask_password(match), text)
+        text = _DSN_PASSWORD.sub(_mask_password, text)
+    return _mask_pairs(_mask_after_names(text), is_exempt)
+
+
+def _replace(match: re.Match[str], mask: str = TOKEN) -> str:
+    """Return a match with a mask in place of its value, which is its end."""
+    return match[0].removesuffix(match["value"]) + mask
+
+
+def _is_token(value: str) -> bool:
+    return len(value) >= _MIN_TOKEN_LENGTH and _is_random(value)
+
+
+def _is_bearer_token(value: str) -> bool:
+    return _is_more_than_words(value) and not value.startswith(("error_description=", "authorization_uri="))
+
+
+def _is_path(value: str) -> bool:
+    return "/" in value and value.islower() and not _is_random(value)
+
+
+def _mask_password(match: re.Match[str]) -> str:
+    value = match["value"]
+    is_masked = value in _NO_PASSWORDS or set(value) == {"x"} or is_placeholder(value, 0, 0)
+    return match[0] if is_masked else _replace(match, "[password]")
+
+
+def _mask_after_names(text: str) -> str:
+    """Mask the values that follow their names in other ways than `change_pairs` knows."""
+    parts: list[str] = []
+    copy_start = 0
+    for name_end in _NAME_END.finditer(text.translate(_ASCII_LOWER)):
+        match = _OTHER_VALUE.match(text, name_end.end()) or _PROSE_VALUE.match(text, name_end.end())
+        if name_end.start() < copy_start or match is None:
+            continue
+        before = text[max(0, name_end.start() - _MAX_NAME_LENGTH) : name_end.start()]
+        name = before.removeprefix(before.rstrip(_NAME_CHARACTERS)) + name_end[0]
+        value = match[match.lastindex or 0]
+        if (match.re is _OTHER_VALUE or _is_credential_in_prose(name, match)) and is_credential(name, value):
+            parts += text[copy_start : match.end() - len(value)], TOKEN
+            copy_start = match.end()
+    return "".join(parts) + text[copy_start:]
+
+
+def _is_credential_in_prose(name: str, match: re.Match[str]) -> bool:
+    sign, value = match.groups()
+    if value.startswith("/") or "://" in value or match.string.startswith(":", match.end()):
+        return False  # a file, a URL, or the source of an error
+    if sign == " ":
+        return _is_token(value)
+    return _is_more_than_words(value) if re.search(f"(?:{_PASSWORD})$", name) else _is_random(value)
+
+
+def _mask_pairs(text: str, is_exempt: Exemption) -> str:
+    def mask(name: str, value: object) -> object:
+        return TOKEN if is_credential(name, str(value)) and not is_exempt(name, str(value)) else value
+
+    def find_change(name: str) -> tuple[Change, bool] | None:
+        return (partial(mask, name), True) if _select_test(name[-_MAX_NAME_LENGTH:]) else None
+
+    return change_pairs(text, find_change, skips=_has_no_literal)
+
+
+def _has_no_literal(pair: re.Match[str]) -> bool:
+    """Return whether the value is code or an object, whose members have names too, or a colon belongs to prose."""
+    text, start = pair.string, pair.end()
+    if text.startswith(('{"', "{'", '{\\"', "{ ", "{\n", "{}"), start):
+        return True
+    if _CODE.match(text, start) or text.startswith((f"{pair['key']},", f"{pair['key']})"), start):
+        return True
+    if ":" not in pair["sign"] or pair["quote"] or text.startswith(("'", '"', '\\"'), start):
+        return False
+    is_variable = text.startswith("$", start) or text.endswith("$", 0, pair.start())  # of GraphQL
+    return " " in pair["sign"] or is_variable or text.endswith((":", "/"), 0, pair.start())

@@ -6,8 +6,17 @@ from spanhouse_instrumentation.errors import suppress_errors
 from spanhouse_instrumentation.otel_logs import LogRecordProcessor, ReadWriteLogRecord
 from spanhouse_instrumentation.privacy.actions import mask, scrub
 from spanhouse_instrumentation.privacy.censor import Censor, censor_attributes
-from spanhouse_instrumentation.privacy.credentials import SECRET_KEYS, TOKEN_KEYS
 from spanhouse_instrumentation.privacy.rules import Rule, Rules
+
+_SECRET_KEYS = (
+    "*[Pp]assword",
+    "*[Ss]ecret",
+    "*[Tt]oken",
+    "*api[_-]key",
+    "*api[Kk]ey",
+    "*[Aa]uthorization",
+    "*[Cc]ookie",
+)
 
 
 class CensoringLogProcessor(LogRecordProcessor):
@@ -20,7 +29,7 @@ class CensoringLogProcessor(LogRecordProcessor):
 
     def __init__(self, censor: Censor, *, scrub_messages: bool = False) -> None:
         # Secrets go first, because another rule could cut them in two.
-        rules = [Rule("scrub", ("*",), scrub), Rule("mask", (*SECRET_KEYS, *TOKEN_KEYS), mask)]
+        rules = [Rule("scrub", ("*",), scrub), Rule("mask", _SECRET_KEYS, mask)]
         defaults = [Rules(rules)] if scrub_messages else []
         self._censor = censor
         self._censors = (*defaults, censor)

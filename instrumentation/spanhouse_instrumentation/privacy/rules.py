@@ -12,6 +12,7 @@ from functools import cached_property, partial
 from typing import Any
 
 from spanhouse_instrumentation.errors import suppress_errors
+from spanhouse_instrumentation.privacy.credentials import is_credential
 from spanhouse_instrumentation.privacy.names import URL_SECRET, translate_name
 from spanhouse_instrumentation.privacy.pairs import MASK, Change, change_pairs, mask_arguments, mask_queries
 
@@ -91,6 +92,9 @@ class Rules:
             rules = tuple(dict.fromkeys((*own_rules, *inherited_rules)))
         if rules and rules[-1].action is None:
             return rules[-1].apply(value)
+        if rules and rules[0].name == MASK_SECRETS and _is_secret(key, value):
+            rules[0].hits += 1
+            return MASK
         if isinstance(value, str) and self._pair_rules and _is_readable(rules):
             value = self._censor_pairs(value)
         if isinstance(value, (str, bytes, int, float)) or value is None:
@@ -153,6 +157,11 @@ class Rules:
             self._rules_by_key.clear()
         self._rules_by_key[key] = rules
         return rules
+
+
+def _is_secret(key: str, value: Any) -> bool:
+    text = value.decode("latin-1") if isinstance(value, bytes) else value
+    return isinstance(text, str) and is_credential(key, text)
 
 
 def _is_readable(rules: tuple[Rule, ...]) -> bool:

@@ -5,8 +5,8 @@ from __future__ import annotations
 import os
 from functools import cache, partial
 
-from spanhouse_instrumentation.privacy import credentials
 from spanhouse_instrumentation.privacy.censor import Censor, OpenCensor
+from spanhouse_instrumentation.privacy.default_masks import STATEMENT_KEYS, mask_statement, mask_text
 from spanhouse_instrumentation.privacy.rules import MASK_SECRETS, Rule, Rules
 from spanhouse_instrumentation.settings import Settings
 
@@ -51,10 +51,8 @@ def _create_default_rules() -> list[Rule]:
     drops = [Rule("drop", names, is_default=True) for names in DEFAULT_DROPS]
     return [
         *drops,
-        Rule(MASK_SECRETS, credentials.STATEMENT_KEYS, credentials.mask_statement, is_default=True),
-        Rule(MASK_SECRETS, credentials.SECRET_KEYS, credentials.mask_secret, is_default=True),
-        Rule(MASK_SECRETS, credentials.TOKEN_KEYS, credentials.mask_token, is_default=True),
-        Rule(MASK_SECRETS, ("*",), credentials.mask_text, is_default=True),
+        Rule(MASK_SECRETS, STATEMENT_KEYS, mask_statement, is_default=True),
+        Rule(MASK_SECRETS, ("*",), mask_text, is_default=True),
     ]
 
 

@@ -46,22 +46,20 @@ class SpanhouseConfigurator:
         fix_propagators()
         if not os.environ.get("OTEL_PROPAGATORS"):
             set_global_textmap(MultiFormatPropagator())
+        settings = Settings.read(os.environ)
         if os.environ.get("OTEL_CONFIG_FILE"):
             if os.environ.get("SPANHOUSE_OTEL_NOISE", "").strip():
                 warn_once("SPANHOUSE_OTEL_NOISE does not work with OTEL_CONFIG_FILE, so no metrics are sent")
                 set_meter_provider(NoOpMeterProvider())  # it cannot be replaced
             if os.environ.get("SPANHOUSE_OTEL_PROFILE_AFTER", "").strip():
                 warn_once("profiling is off: it does not work with OTEL_CONFIG_FILE")
-            warn_once("the privacy rules, also the default ones, do not apply with OTEL_CONFIG_FILE")
-            # The SDK reads the file with the package opentelemetry-configuration.
-            from opentelemetry.sdk._configuration import _OTelSDKConfigurator
+            from spanhouse_instrumentation.startup.config_file import configure_from_file  # imports all of the SDK
 
-            _OTelSDKConfigurator().configure()  # type: ignore[no-untyped-call]
+            configure_from_file(settings)
             # These run before the providers shut down, because later callbacks run first.
             atexit.register(finish_all_bodies)
             atexit.register(report_crash)
         else:
-            settings = Settings.read(os.environ)
             profiling = _start_profiling(settings)
             with _detecting_resources():
                 resource = build_resource(settings, os.environ).merge(profiling)

@@ -85,10 +85,10 @@ def test_messages_lose_the_values_of_statements(template, replacement):
         ("/password-reset/{}", "REDACTED"),
         ("https://{}@git.example/shop.git", "REDACTED"),
         ("cannot connect to postgres://{}@db/shop", "REDACTED:REDACTED"),
-        ("host=db password={} user=al", "***"),
+        ("host=db password={} user=al", "[token]"),
         ("refused Authorization: Bearer {}", "[token]"),
-        ("invalid {{'user': 'al', 'password': '{}'}}", "***"),
-        ('{{"access_token": "{}", "token": "BTC"}}', "***"),
+        ("invalid {{'user': 'al', 'password': '{}'}}", "[token]"),
+        ('{{"access_token": "{}", "token": "BTC"}}', "[token]"),
     ],
 )
 def test_credentials_are_masked_in_any_text(template, replacement):
@@ -105,6 +105,7 @@ def test_credentials_are_masked_in_any_text(template, replacement):
         "db.password",
         "http.request.header.x-api-key",
         "accessToken",
+        "DB_PASS",
     ],
 )
 def test_attribute_with_the_name_of_a_secret_is_masked(key):
@@ -166,3 +167,8 @@ def test_time_is_linear_in_the_length(key, part):
 @pytest.mark.parametrize("text", ["postgres://al:s3/winter@db/shop", "Uid=al;Password=cold winter;Database=shop"])
 def test_password_with_a_slash_or_a_space_is_masked_completely(text):
     assert "winter" not in censor.text(text)
+
+
+@pytest.mark.parametrize(("name", "secret"), [("password: ", "Tr0ub4dor&3"), ("DB_PASS=", "hunter2x")])
+def test_credentials_that_the_server_masks_are_not_sent(name, secret):
+    assert censor.text(f"login with {name}{secret} failed") == f"login with {name}[token] failed"
