@@ -87,6 +87,7 @@ class LocalAgent:
             self._process = await asyncio.create_subprocess_exec(
                 *AGENT_COMMAND,
                 "--stop-with-stdin",
+                "--started-by-server",
                 *(f"--{name}={value}" for name, value in flags.items()),
                 stdin=asyncio.subprocess.PIPE,
                 start_new_session=True,

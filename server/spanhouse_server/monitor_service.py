@@ -99,9 +99,10 @@ class MonitorService:
     def report_endpoints(self, alerting: Alerting) -> list[Endpoint]:
         return bind(report_api.ENDPOINTS, WeeklyReports(alerting, self._monitors.catalogue))
 
-    def add_routes(self, collector: Collector) -> ASGIApp:
+    def add_routes(self, collector: Collector, *, is_local: bool = False) -> ASGIApp:
         """Return the web application of a collector, with the routes for agents, jobs and other members."""
-        routes = {("GET", "/checks"): checks_handler(collector, self._monitors.assignments, self._group)}
+        get_checks = checks_handler(collector, self._monitors.assignments, self._group, is_local=is_local)
+        routes = {("GET", "/checks"): get_checks}
         routes["POST", "/enrol"] = partial(enrol_agent, self._access)
         if self._group and self.group_configuration:
             routes["POST", VOTE_PATH] = self._group.respond
@@ -135,7 +136,7 @@ class MonitorService:
             # With a port and a key of its own, the agent needs none of the users' keys and certificates.
             listener = socket.create_server(("127.0.0.1", 0))  # its server closes it
             key = collector.authenticator.issue_key(DEFAULT_TENANT)
-            await servers.start(RequiredKeyMiddleware(self.add_routes(collector), key), listener)
+            await servers.start(RequiredKeyMiddleware(self.add_routes(collector, is_local=True), key), listener)
             return f"http://127.0.0.1:{listener.getsockname()[1]}", key
 
         agent = LocalAgent(

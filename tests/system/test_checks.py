@@ -90,6 +90,20 @@ def test_local_agent_has_a_private_port_and_ends_with_a_killed_server(tmp_path):
             eventually(lambda: has_ended(agent))
 
 
+def test_local_agent_runs_a_check_with_a_secret_that_other_senders_do_not_get(tmp_path):
+    with http_recipient() as target:
+        check = {"http": target.url, "headers": {"x-key": "hunter2"}, "interval": "1s"}
+        flag = f"--checks-file={write_checks(tmp_path, shop=check)}"
+        with running_server("up", tmp_path / "data", flag, "--no-alerting") as server:
+            assert eventually(lambda: target.requests)[0].headers["x-key"] == "hunter2"
+            (node,) = eventually(lambda: server.get_json("/api/v1/nodes")["nodes"])
+            assert "secrets" in node["capabilities"]
+            status, body = server.get(
+                f"/checks?agent={node['id']}&location=local&capabilities=http,secrets", "otlp_http"
+            )
+            assert (status, b"hunter2" in body) == (200, False)
+
+
 def test_watchers_report_the_agent_that_they_cannot_reach(tmp_path):
     def watchers():
         nodes = server.get_json("/api/v1/nodes")["nodes"]

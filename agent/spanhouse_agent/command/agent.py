@@ -38,7 +38,7 @@ logger = logging.getLogger(__name__)
 class Agent:
     """An agent. Raises ValueError for invalid options, and OSError or CannotStart for an unusable data directory."""
 
-    def __init__(self, options: Options) -> None:
+    def __init__(self, options: Options, *, is_local: bool = False) -> None:
         self._options = options
         self._target_scrapers = TargetScrapers(_read_scrape_targets(options), options.targets)
         self._clock = CorrectedClock()
@@ -60,6 +60,7 @@ class Agent:
         (directory / STATUS_FILE).unlink(missing_ok=True)
         self._id = read_id(directory)
         self._enrolment = Enrolment(options, self._id, access) if token_file else None
+        self._may_get_secrets = is_local or self._enrolment is not None
         self._delivery = Delivery(
             [options.collectors, *options.copies],
             access,
@@ -147,7 +148,7 @@ class Agent:
 
     def _update_capabilities(self) -> None:
         """Tell the collectors what the agent can run. A permission or a library can be added without a restart."""
-        capabilities = ",".join(find_capabilities())
+        capabilities = ",".join([*find_capabilities(), *(["secrets"] if self._may_get_secrets else [])])
         self._poller.identity["capabilities"] = capabilities
         self._delivery.resource = {**self._delivery.resource, reports.CAPABILITIES: capabilities}
 

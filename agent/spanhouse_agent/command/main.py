@@ -7,7 +7,7 @@ import logging
 import os
 import sys
 import time
-from argparse import ArgumentParser
+from argparse import SUPPRESS, ArgumentParser
 from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
@@ -39,6 +39,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
         sys.stderr.write("spanhouse-agent: running the command without reports\n")
         return run_without_reports(job_command)
+    is_local = flags.pop("started_by_server")
     command, stop_with_stdin, as_json = flags.pop("command"), flags.pop("stop_with_stdin"), flags.pop("json")
     file = flags.pop("config") or os.environ.get(f"{PREFIX}CONFIG")
     handler = logging.StreamHandler()
@@ -60,7 +61,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
             return _try_check(options, as_json=as_json)
         from spanhouse_agent.command.process import run_agent  # slow to import, and `status` runs often
 
-        run_agent(options, stop_with_stdin=stop_with_stdin)
+        run_agent(options, stop_with_stdin=stop_with_stdin, is_local=is_local)
     except CannotStart as error:
         sys.stderr.write(f"spanhouse-agent: {_printable(str(error))}\n")
         return _INVALID_USE
@@ -91,6 +92,7 @@ def _create_parser() -> ArgumentParser:
             metavar=option["metavar"],
             help=option["description"],
         )
+    parser.add_argument("--started-by-server", action="store_true", help=SUPPRESS)
     parser.add_argument("--stop-with-stdin", action="store_true", help="stop when the standard input is closed")
     parser.add_argument("--json", action="store_true", help="with `try` or `peers`: print the result as JSON")
     return parser

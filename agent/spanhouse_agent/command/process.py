@@ -20,13 +20,13 @@ from spanhouse_agent.command.options import CannotStart, Options
 logger = logging.getLogger(__name__)
 
 
-def run_agent(options: Options, *, stop_with_stdin: bool) -> NoReturn:
+def run_agent(options: Options, *, stop_with_stdin: bool, is_local: bool) -> NoReturn:
     """Run an agent until a signal stops it, and end the process."""
     if not options.collectors:
         raise CannotStart("no collector is set; use --collector https://spanhouse.example:4318, or --config FILE")
     _verify_certificates(options)
     try:
-        agent = Agent(options)
+        agent = Agent(options, is_local=is_local)
     except ValueError as error:
         raise CannotStart(str(error)) from None
     except OSError as error:

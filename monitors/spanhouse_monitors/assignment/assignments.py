@@ -19,7 +19,7 @@ from starlette.responses import Response
 from spanhouse_monitors.assignment.capabilities import capabilities_by_location, explain_unsupported
 from spanhouse_monitors.assignment.shares import CheckShares, Member, PeerShares
 from spanhouse_monitors.checks.catalogue import Catalogue
-from spanhouse_monitors.checks.check import Check
+from spanhouse_monitors.checks.check import SECRETS, Check
 from spanhouse_monitors.checks.checks_file import Peers
 from spanhouse_monitors.nodes.agent import Agent, parse_capabilities
 from spanhouse_monitors.nodes.registry import Registry
@@ -86,14 +86,16 @@ class Assignments:
         self._tenants: defaultdict[str, _Tenant] = defaultdict(_Tenant)
         self._empty_plan = _create_plan(None, {}, None, (), 0)
 
-    async def respond(self, request: Request, tenant: str, group: Group | None = None) -> Response:
-        """Answer `GET /checks` with the checks of one agent.
+    async def respond(
+        self, request: Request, tenant: str, group: Group | None = None, *, is_trusted: bool = False
+    ) -> Response:
+        """Answer `GET /checks` with the checks of one agent. is_trusted: whether it may get those with secrets.
 
         X-Spanhouse-Time lets the agent correct its timestamps, and X-Spanhouse-Poll has the seconds until it should
         ask again. X-Spanhouse-Stale says that this member may have missed a change, so that the agent asks another.
         """
         try:
-            agent = _parse_agent(request)
+            agent = _parse_agent(request, is_trusted=is_trusted)
             plan = await self._current_plan(tenant)
         except Problem as problem:
             return problem.response(request.url.path)
@@ -195,7 +197,7 @@ def _member(agent: Agent) -> Member:
     return Member(agent.id, agent.location, agent.region, agent.zone, agent.address, agent.capabilities)
 
 
-def _parse_agent(request: Request) -> Member:
+def _parse_agent(request: Request, *, is_trusted: bool) -> Member:
     """Return the agent that a request names. Other parameters are ignored, because newer agents may send more."""
     texts = []
     for name in ("agent", "location", "region", "zone"):
@@ -210,6 +212,7 @@ def _parse_agent(request: Request) -> Member:
     agent_id, location, region, zone = texts
     version = request.headers.get("user-agent", "").partition("spanhouse-agent/")[2]
     capabilities = parse_capabilities(request.query_params.get("capabilities", ""), version)
+    capabilities = capabilities | {SECRETS} if is_trusted else capabilities - {SECRETS}
     return Member(agent_id, location, region, zone, capabilities=capabilities)
 
 

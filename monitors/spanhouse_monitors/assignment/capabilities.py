@@ -3,9 +3,11 @@
 from collections import defaultdict
 from collections.abc import Collection, Iterable
 
+from spanhouse_monitors.checks.check import SECRETS
 from spanhouse_monitors.nodes.agent import OLDEST_AGENT, Agent, Capabilities
 
 _REMEDIES = {
+    SECRETS: "enrol an agent of this version, or write ${file:…} instead of the secret",
     "ping": "add the agent's group to net.ipv4.ping_group_range, or give it CAP_NET_RAW",
     "kafka_producer": "install the agent's extra `kafka`",
     "kafka_consumer": "install the agent's extra `kafka`",

@@ -9,12 +9,15 @@ from spanhouse_alerting.records.alert import Labels
 
 from spanhouse_monitors.checks.agent_keys import keys_for_agent
 from spanhouse_monitors.checks.definition import CheckType, Defaults, Definition
-from spanhouse_monitors.checks.masking import mask_url
+from spanhouse_monitors.checks.masking import has_secrets, mask_url
 from spanhouse_monitors.checks.revision import Revision
 from spanhouse_monitors.checks.schedule import Schedule
 from spanhouse_monitors.checks.values import DownWhen
 
 type Source = Literal["file", "api"]
+
+SECRETS = "secrets"
+"""The capability of an agent that may get secrets. Its claim only counts for the plan: its token decides the answer."""
 
 _NO_DEFAULTS = Defaults()
 
@@ -35,7 +38,7 @@ class Check:
     target: without secrets, so it can be shown. offset: a run is due when the unix time modulo `interval` equals it.
     locations: empty for all. down_when: `majority` is the default rule. certificate: the time before the expiry at
     which to warn; 0 for never. labels: for its alerts. definition: as it was written. effective: with the defaults.
-    schedule: only of a heartbeat, which no agent runs.
+    needs: the capabilities with which an agent gets the check. schedule: only of a heartbeat, which no agent runs.
     """
 
     name: str
@@ -53,6 +56,7 @@ class Check:
     labels: Labels
     source: Source
     revision: Revision
+    needs: frozenset[str]
     definition: Definition = field(repr=False)
     effective: Definition = field(repr=False)
     schedule: Schedule | None = None
@@ -83,15 +87,11 @@ class Check:
             labels=effective.labels,
             source=source,
             revision=Revision(_fingerprint(effective.type, effective.target, keys_for_agent(effective))),
+            needs=frozenset([effective.type, SECRETS] if has_secrets(effective) else [effective.type]),
             definition=definition,
             effective=effective,
             schedule=schedule,
         )
-
-    @property
-    def needs(self) -> frozenset[str]:
-        """The capabilities that an agent needs to run the check."""
-        return frozenset([self.type])
 
     def for_agent(self) -> dict[str, Any]:
         """Return the JSON object that tells an agent how to run the check. It contains the secrets."""

@@ -4,7 +4,7 @@ import re
 from dataclasses import dataclass
 
 type Capabilities = frozenset[str]
-"""The types of checks that an agent can run."""
+"""The types of checks that an agent can run, and whether it may get `secrets`."""
 
 OLDEST_AGENT = "0.6"
 """The first release whose agent knows all keys of checks, and reports its state."""

@@ -39,7 +39,9 @@ class NodeAnswer(Answer):
     address: str = Field(description="Address at which watchers check the node.")
     os: str
     version: str = Field(description="Version of the agent.")
-    capabilities: list[str] = Field(description="Types of checks that the agent can run; none if it is too old.")
+    capabilities: list[str] = Field(
+        description="Types of checks that the agent can run, and `secrets`; none if it is too old."
+    )
     checks_version: str = Field(description="Version of the checks that the agent runs.")
     collector: str = Field(description="URL to which the agent sends.")
     last_report: Time

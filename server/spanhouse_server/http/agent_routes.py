@@ -47,8 +47,12 @@ class RequiredKeyMiddleware:
             await error_response(Unauthenticated("only the local agent may use this port"), JSON)(scope, receive, send)
 
 
-def checks_handler(collector: Collector, assignments: Assignments, group: Group | None) -> Handler:
-    """Return the handler of `GET /checks`. Agents authenticate as they do for their data."""
+def checks_handler(collector: Collector, assignments: Assignments, group: Group | None, *, is_local: bool) -> Handler:
+    """Return the handler of `GET /checks`. Agents authenticate as they do for their data.
+
+    Any sender can name any agent, so only enrolled agents and the local one get secrets.
+    is_local: whether only the local agent can reach this handler.
+    """
 
     async def get_checks(request: Request) -> Response:
         peer = peer_of(request.scope)
@@ -56,10 +60,10 @@ def checks_handler(collector: Collector, assignments: Assignments, group: Group 
             admission = await collector.authenticator.admit_agent(request.headers, peer)
             if admission and admission.agent:
                 _require_own_host(request, admission.agent)
-                tenant = admission.tenant
+                tenant, is_trusted = admission.tenant, True
             else:
-                tenant = await collector.authenticator.admit(request.headers, peer)
-            return await assignments.respond(request, tenant, group)
+                tenant, is_trusted = await collector.authenticator.admit(request.headers, peer), is_local
+            return await assignments.respond(request, tenant, group, is_trusted=is_trusted)
         except RequestError as error:
             return error_response(error, JSON)
 

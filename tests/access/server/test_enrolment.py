@@ -62,6 +62,10 @@ def test_token_acts_only_for_its_host(site, secret):
     assert report(site, secret, "db") == report(site, secret, **{"x-scope-orgid": "bank"}) == 403
     checks = get_checks("agent=id-web&location=eu")[1]
     assert (b"secret-eu" in checks, b"secret-us" in checks) == (True, False)
+    sender = site.api.post("/api/v1/tokens", json={"name": "shop", "roles": ["sender"]}).json()["token"]
+    query = "agent=id-web&location=eu&capabilities=tcp,secrets"
+    status, checks = site.server.get(f"/checks?{query}", "otlp_http", bearer(sender))
+    assert (status, b"secret-eu" in checks) == (200, False)
     for query in ("db&location=eu", "web&location=us", "web&location=us&location=eu", "web&location=eu&zone=a"):
         assert get_checks(f"agent=id-{query}")[0] == 403
     assert enrol(site.server, secret, agent_secret(), "db")[0] == 401

@@ -39,13 +39,13 @@ class Collector:
         self.path.write_text(text)
         await self.catalogue.refresh()
 
-    async def get(self, query, etag="", tenant="default", group=None, user_agent=""):
+    async def get(self, query, etag="", tenant="default", group=None, user_agent="", is_trusted=False):
         if isinstance(query, Agent):
             identity = {"agent": query.id, "location": query.location, "zone": query.zone}
             query = urlencode(identity | {"capabilities": ",".join(query.capabilities)})
         headers = [(b"if-none-match", etag.encode()), (b"user-agent", user_agent.encode())]
         scope = {"type": "http", "path": "/checks", "query_string": query.encode(), "headers": headers}
-        return await self.assignments.respond(Request(scope), tenant, group)
+        return await self.assignments.respond(Request(scope), tenant, group, is_trusted=is_trusted)
 
     async def checks(self, agent, **options):
         return {check["name"]: check for check in json.loads((await self.get(agent, **options)).body)["checks"]}
@@ -67,6 +67,20 @@ def start(shared_store, tmp_path):
 def create_agents(count, location="eu", **fields):
     fields = {"location": location, "last_report": NOW, "address": "127.0.0.1", "capabilities": TYPES} | fields
     return [Agent(id=f"{location}{fields.get('zone', '')}-{number}", **fields) for number in range(count)]
+
+
+async def test_only_trusted_agents_get_checks_with_secrets_and_share_all_of_them(start):
+    secret = "{tcp: 'a:1', writes: AUTH hunter2}"
+    trusted, others = create_agents(3, capabilities=TYPES | {"secrets"}, zone="a"), create_agents(9)
+    collector = start("checks:\n" + "".join(f"  c{number}: {secret}\n" for number in range(20)), [*trusted, *others])
+
+    shares = [await collector.checks(agent, is_trusted=True) for agent in trusted]
+    assert Counter(name for share in shares for name in share) == {f"c{number}": 2 for number in range(20)}
+    assert await collector.runners([*trusted, *others]) == {}
+    reasons = (
+        await start(f"checks: {{c: {secret}}}", others).assignments.share_of("default", others[0], NOW)
+    ).unsupported
+    assert "enrol an agent" in reasons["c"]
 
 
 @pytest.mark.slow

@@ -3119,7 +3119,7 @@ export type NodeAnswer = {
     os: string;
     /** Version of the agent. */
     version: string;
-    /** Types of checks that the agent can run; none if it is too old. */
+    /** Types of checks that the agent can run, and `secrets`; none if it is too old. */
     capabilities: string[];
     /** Version of the checks that the agent runs. */
     checks_version: string;
@@ -3162,7 +3162,7 @@ export type NodeDetailAnswer = {
     os: string;
     /** Version of the agent. */
     version: string;
-    /** Types of checks that the agent can run; none if it is too old. */
+    /** Types of checks that the agent can run, and `secrets`; none if it is too old. */
     capabilities: string[];
     /** Version of the checks that the agent runs. */
     checks_version: string;
