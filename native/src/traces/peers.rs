@@ -20,6 +20,8 @@ type Text<'a> = Cow<'a, [u8]>;
 pub const PEER_TYPE: &str = "Enum8('none' = 0, 'service' = 1, 'database' = 2, 'messaging' = 3, 'external' = 4)";
 
 const ANSWERING_MODEL_KEYS: [&str; 3] = ["llm.model_name", "embedding.model_name", "reranker.model_name"];
+const CONTAINER_KEYS: &[&str] =
+    &["k8s.pod.name", "k8s.pod.uid", "k8s.namespace.name", "container.id", "aws.ecs.task.arn", "faas.name"];
 /// Separates a service from its namespace (`spanhouse_calls.qualified_names`).
 const NAMESPACE_MARK: &[u8] = b"\x1fnamespace=";
 
@@ -93,7 +95,7 @@ pub fn find_backend(span: &Header, attributes: &Attributes) -> Option<(Backend, 
     let is_database = *system == *span.service() && is_own_name;
     Some((
         Backend::Database,
-        if is_database { Vec::new() } else { database_name(attributes, given_name, &system, tagged_namespace) },
+        if is_database { Vec::new() } else { database_name(span, attributes, given_name, &system, tagged_namespace) },
     ))
 }
 
@@ -117,8 +119,9 @@ fn requested_model<'a>(attributes: &Attributes<'a>) -> Option<Text<'a>> {
     select(parameters, |json| Some(MODEL.captures(json)?.get(1)?.as_bytes()))
 }
 
-/// Returns `system:namespace@address`. The address follows the last @, and is empty if it is local.
+/// Returns `system:namespace@address`. The address follows the last @. A local one is replaced by `own_host`.
 fn database_name(
+    span: &Header,
     attributes: &Attributes,
     given_name: Option<Text>,
     system: &[u8],
@@ -136,9 +139,23 @@ fn database_name(
     };
     if address.is_some() || name.contains(&b'@') {
         name.push(b'@');
-        name.extend_from_slice(&address.filter(|address| !is_local(address)).unwrap_or_default());
+        let host = address.and_then(|address| if is_local(&address) { own_host(span) } else { Some(address) });
+        name.extend_from_slice(&host.unwrap_or_default());
     }
     name
+}
+
+/// Returns the name of the machine that has sent a span. A container has none: it usually reaches a shared database
+/// through a proxy beside it, and its name changes with each release.
+fn own_host<'a>(span: &Header<'a>) -> Option<Text<'a>> {
+    // SDKs without a detector for containers report only the name that Docker or Kubernetes has generated.
+    static GENERATED_NAME: LazyLock<Regex> = LazyLock::new(|| {
+        Regex::new(r"(?-u)^[0-9a-f]{12}$|-[bcdfghj-np-tv-xz24-9]{6,10}-[bcdfghj-np-tv-xz24-9]{5}$").expect("is valid")
+    });
+    let resource = &span.scope.resource.attributes;
+    let host = resource.first_text(&["host.name"])?;
+    let is_container = resource.first_value(CONTAINER_KEYS).is_some() || GENERATED_NAME.is_match(&host);
+    (!is_container && !is_local(&host) && !host.contains(&b'@')).then_some(host)
 }
 
 fn is_local(address: &[u8]) -> bool {

@@ -1,10 +1,11 @@
 """Filters that find the spans of a statement in the trace search."""
 
+import re
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
-from spanhouse_storage.semantics.conventions import DB_COLLECTION, SERVER_ADDRESS
+from spanhouse_storage.semantics.conventions import DB_COLLECTION, SERVER_ADDRESS, SERVER_SERVICE
 from spanhouse_storage.semantics.span_columns import STATEMENT_TAGS
 
 from spanhouse_query.databases.statement_query import DATABASE_KEYS
@@ -13,13 +14,21 @@ from spanhouse_query.traces.database_tags import CALL_KEYS
 from spanhouse_query.traces.normalization import KEY_PREFIX, KEY_VALUE, TEXT_KEYS, build_pattern, dialect_of
 
 _MAX_EXACT_LENGTH = 600
+_LOCAL_ADDRESS = re.compile(r"(?:localhost|127\..*|\[?::1\]?)(?::\d+)?|/.*")  # as in native/src/traces/peers.rs
 
 
 def database_filter(name: str, databases: Collection[Sequence[str]]) -> str:
     """Return a filter for the calls to a database. databases: the values of DATABASE_KEYS that its spans have."""
     # A client that reports no namespace belongs to a database such as `postgresql:shop` only by its address.
     needs_address = "@" in name or (":" in name and any(map(_is_unnamed, databases)))
-    return _attributes_filter(DATABASE_KEYS, databases, ignored=() if needs_address else SERVER_ADDRESS)
+    local = [database for database in databases if "@" in name and _is_local(database)]
+    others = [database for database in databases if database not in local]
+    conditions = [_attributes_filter(DATABASE_KEYS, others, () if needs_address else SERVER_ADDRESS)] if others else []
+    if local:  # the address in the name is that of the caller
+        conditions.append(
+            f"{_attributes_filter(DATABASE_KEYS, local)} and host.name = {_quote(name.rpartition('@')[2])}"
+        )
+    return _any_of(conditions)
 
 
 def statement_filter(name: str, row: Mapping[str, Any]) -> str:
@@ -29,6 +38,12 @@ def statement_filter(name: str, row: Mapping[str, Any]) -> str:
         conditions.append(_attributes_filter(DB_COLLECTION, row["collection_values"]))
     conditions.append(_any_of([_text_filter(source, row) for source in sorted(row["sources"])]))
     return " and ".join(conditions)
+
+
+def _is_local(database: Sequence[str]) -> bool:
+    values = dict(zip(DATABASE_KEYS, database, strict=True))
+    is_named = any(values[key] for key in SERVER_SERVICE)
+    return not is_named and bool(_LOCAL_ADDRESS.fullmatch(next(filter(None, map(values.get, SERVER_ADDRESS)), "")))
 
 
 def _is_unnamed(database: Sequence[str]) -> bool:

@@ -102,7 +102,7 @@ def _join_unnamed(by_name: dict[str, dict[str, list[str]]]) -> None:
     names_by_server = defaultdict(list)
     for name, databases in by_name.items():
         for database, full_names in databases.items():
-            # A local address is stored as an empty one. Without any, nothing shows that the server is the same.
+            # A container's local address is stored as an empty one. Without any, the servers may differ.
             if any("@" in full_name for full_name in full_names):
                 names_by_server[_system(name), database].append(name)
     for (_, database), names in names_by_server.items():

@@ -3,7 +3,7 @@ from spanhouse_query.service_map.node_names import display_names
 
 from tests.query.edge_rollup import roll_up
 from tests.support.clock import NOW
-from tests.support.spans import CLIENT, SECOND, request, span
+from tests.support.spans import CLIENT, SECOND, key_values, request, span
 
 MINUTE = 60 * SECOND
 START = (NOW // MINUTE - 20) * MINUTE
@@ -42,6 +42,31 @@ def test_database_names_include_the_address_if_ambiguous(service, tenant, rolled
     diff = service.get(f"{MAP}/diff", windows, tenant=tenant)
     assert [change["edge"]["server"] for change in diff["new"]] == ["redis@sessions"]
     assert diff["gone"] == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("resources", "expected"),
+    [
+        ([{"host.name": "a"}, {"host.name": "b"}], {"redis@a": 1, "redis@b": 1}),
+        ([{"host.name": "a"}, {"host.name": "a"}, {}], {"redis": 3}),
+        ([{"host.name": name, "k8s.pod.name": name} for name in ("web-0", "web-1")], {"redis": 2}),
+        ([{"host.name": name} for name in ("web-7c5ddbdf54-x7k2p", "web-7c5ddbdf54-9qzvw")], {"redis": 2}),
+    ],
+    ids=["hosts", "one host", "pods", "pods without a detector"],
+)
+def test_database_on_localhost_belongs_to_its_host(service, tenant, resources, expected):
+    for attributes in resources:
+        export = request({"web": [query("localhost", 1)]})
+        export.resource_spans[0].resource.attributes.extend(key_values(attributes))
+        service.feed([export], tenant=tenant)
+    roll_up(service)
+    window = {"from": START, "to": START + 10 * MINUTE}
+
+    assert {edge["server"]: edge["calls"] for edge in service.get(MAP, window, tenant=tenant)["edges"]} == expected
+    for name, calls in expected.items():
+        search = service.get("/api/v1/statements", window | {"database": name}, tenant=tenant)["q"]
+        assert service.get("/api/v1/traces", window | {"q": search}, tenant=tenant)["total"] == calls
 
 
 @pytest.mark.parametrize(
