@@ -41,7 +41,7 @@ def convert_traces(
     budgets: NameBudgets | None = None,
     roles: Sequence[tuple[str, str]] = (),
     weight_attribute: str | None = None,
-    retention: int = 0,
+    retention: int | None = None,
 ) -> list[list[tuple[str, bytes]]]:
     """Return for each shard the tables and blocks of a WAL segment, in the order in which they must be inserted.
 
@@ -50,8 +50,7 @@ def convert_traces(
 
     budgets: those of the earlier segments. They change the names in the block of `red_1m`, but not its totals.
     roles, weight_attribute: see `spanhouse_storage.config.SpanOverrides`.
-    retention: in seconds. Spans that are older than this and than 30 days get only rows in `important_spans` and
-    `trace_index`.
+    retention: in seconds, by default 30 days. Older spans get only rows in `important_spans` and `trace_index`.
     """
 
 _Attributes = tuple[list[tuple[str, str]], str]
@@ -164,7 +163,7 @@ def convert_logs(segment: bytes, shards: int = 1, retention: int | None = None) 
     retention: in seconds. Records that are older than this and than 30 days get the time of their arrival.
     """
 
-_Step = tuple[str, int, int, bool]
+_Step = tuple[str, int, int, bool, bool]
 _Field = tuple[int, int, bool, str, int, str, list[_Step]]
 
 @final

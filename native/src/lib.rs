@@ -86,7 +86,7 @@ impl NameBudgets {
 }
 
 #[pyfunction]
-#[pyo3(signature = (segment, shards = NonZeroU32::MIN, budgets = None, roles = Vec::new(), weight_attribute = None, retention = 0))]
+#[pyo3(signature = (segment, shards = NonZeroU32::MIN, budgets = None, roles = Vec::new(), weight_attribute = None, retention = None))]
 fn convert_traces<'py>(
     py: Python<'py>,
     segment: &[u8],
@@ -94,7 +94,7 @@ fn convert_traces<'py>(
     budgets: Option<&NameBudgets>,
     roles: Vec<(String, String)>,
     weight_attribute: Option<String>,
-    retention: u32,
+    retention: Option<u32>,
 ) -> PyResult<Shards<'py>> {
     let roles = roles.into_iter().map(|(pattern, role)| Some((pattern, traces::Role::parse(role.as_bytes())?)));
     let roles = roles.collect::<Option<_>>().ok_or_else(|| PyValueError::new_err("unknown role"))?;

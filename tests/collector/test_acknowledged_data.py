@@ -188,19 +188,15 @@ async def test_response_counts_the_points_beyond_max_series(start, store, monkey
 
 
 @pytest.mark.parametrize(
-    ("fields", "age", "reason"),
-    [
-        ({}, 10 * DAY_NS, "older than retention_spans"),
-        ({"traceId": "0" * 32}, 0, "invalid id"),
-        ({"tags": {"value": "x" * (LIMIT + 1)}}, 0, "stored in part"),
-    ],
-    ids=["old", "invalid id", "large"],
+    ("fields", "reason"),
+    [({"traceId": "0" * 32}, "invalid id"), ({"tags": {"value": "x" * (LIMIT + 1)}}, "stored in part")],
+    ids=["invalid id", "large"],
 )
-async def test_sender_of_zipkin_gets_the_reason(start, fields, age, reason):
-    def zipkin_span(span_id, age):
-        return {"traceId": "1" * 32, "id": span_id * 16, "timestamp": (time.time_ns() - age) // 1000, "duration": 5}
+async def test_sender_of_zipkin_gets_the_reason(start, fields, reason):
+    def zipkin_span(span_id):
+        return {"traceId": "1" * 32, "id": span_id * 16, "timestamp": time.time_ns() // 1000, "duration": 5}
 
-    body = json.dumps([zipkin_span("a", 0), zipkin_span("b", age) | fields])
+    body = json.dumps([zipkin_span("a"), zipkin_span("b") | fields])
     async with start() as running:
         response = await running.post(body, path="/api/v2/spans", content_type="application/json")
 

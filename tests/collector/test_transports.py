@@ -62,7 +62,7 @@ async def test_partial_success_names_the_retention_option_for_old_spans(start):
     body = request({"web": [span(start=time.time_ns() - days * day) for days in (5, 10)]}).SerializeToString()
     async with start() as running:
         partial_success = ExportTraceServiceResponse.FromString(await running.export(body)).partial_success
-        assert (partial_success.rejected_spans, "retention_spans" in partial_success.error_message) == (1, True)
+        assert (partial_success.rejected_spans, "retention_spans" in partial_success.error_message) == (0, True)
 
 
 async def test_span_with_invalid_text_is_stored(start):

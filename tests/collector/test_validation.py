@@ -30,20 +30,20 @@ def test_spans_with_invalid_ids_are_counted_exactly(batches):
     assert bool(result.message) == (valid < total)
 
 
-@pytest.mark.parametrize(("days", "rejected"), [(0, 0), (6, 0), (8, 1), (29, 1), (31, 0)])
-def test_spans_beyond_retention_are_rejected_unless_their_time_is_untrusted(days, rejected):
-    now = 100 * DAY
+@pytest.mark.parametrize(("days", "is_archived"), [(0, False), (6, False), (8, True), (31, True), (19_000, False)])
+def test_spans_beyond_retention_are_archived_unless_their_time_is_untrusted(days, is_archived):
+    now = 20_000 * DAY
     body = request({"web": [span(start=now), span(start=now - days * DAY)]}).SerializeToString()
     result = validate_request(TRACES, body, 10, Arrival(now, now - 7 * DAY)).total
-    assert (result.items, result.rejected) == (2, rejected)
-    assert ("1 older than retention_spans" in result.message) == bool(rejected)
+    assert (result.items, result.rejected) == (2, 0)
+    assert ("archived: 1 older than retention_spans" in result.message) == is_archived
 
 
-@pytest.mark.parametrize(("start", "end", "rejected"), [(10, 0, 0), (29, 6, 0), (90, 1, 0), (12, 8, 1), (40, 8, 1)])
-def test_age_of_a_long_span_counts_from_its_end(start, end, rejected):
-    now = 100 * DAY
+@pytest.mark.parametrize(("start", "end", "archived"), [(10, 0, 0), (29, 6, 0), (90, 1, 0), (12, 8, 1), (40, 8, 1)])
+def test_age_of_a_long_span_counts_from_its_end(start, end, archived):
+    now = 20_000 * DAY
     body = request({"web": [span(start=now - start * DAY, duration=(start - end) * DAY)]}).SerializeToString()
-    assert validate_request(TRACES, body, 10, Arrival(now, now - 7 * DAY)).total.rejected == rejected
+    assert validate_request(TRACES, body, 10, Arrival(now, now - 7 * DAY)).total.message.count("archived") == archived
 
 
 def test_empty_body_is_an_empty_request():

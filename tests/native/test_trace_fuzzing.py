@@ -12,7 +12,6 @@ from google.protobuf.message import DecodeError
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 from opentelemetry.proto.common.v1.common_pb2 import AnyValue
 from spanhouse_collector.signals import TRACES, Arrival
-from spanhouse_collector.signals.signal import MAX_DELAY
 from spanhouse_storage.ingest.frame import encode_frame
 
 from tests.collector.fuzz.bodies import PROTOBUF_SEEDS, SEEDS
@@ -51,11 +50,8 @@ def validate(body, arrival):
     return None
 
 
-def is_stored(item, arrival):
-    start, end = item.start_time_unix_nano, item.end_time_unix_nano
-    is_long = 10 * SECOND < end - start <= 365 * 86_400 * SECOND
-    has_ids = len(item.trace_id) == 16 and len(item.span_id) == 8 and any(item.trace_id) and any(item.span_id)
-    return has_ids and (end if is_long else start) not in range(arrival.time - MAX_DELAY, arrival.retention_start)
+def is_stored(item):
+    return len(item.trace_id) == 16 and len(item.span_id) == 8 and any(item.trace_id) and any(item.span_id)
 
 
 @pytest.mark.slow
@@ -67,7 +63,7 @@ def test_check_accepts_only_what_protobuf_accepts_and_all_that_it_writes():
         outcomes[result is not None, is_parsed(body)] += 1
         if is_parsed(body):
             scopes = [scope for resource in parse(body).resource_spans for scope in resource.scope_spans]
-            are_stored = [is_stored(item, arrival) for scope in scopes for item in scope.spans]
+            are_stored = [is_stored(item) for scope in scopes for item in scope.spans]
             rewritten = TRACES.validate(canonicalize_traces(body), arrival)
             assert (rewritten.items, rewritten.rejected) == (len(are_stored), are_stored.count(False)), body
             assert result in (None, rewritten), body

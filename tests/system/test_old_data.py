@@ -24,7 +24,7 @@ def server(tmp_path_factory):
 
 
 def days_ago(days):
-    return time.time_ns() - days * DAY_NS
+    return time.time_ns() - int(days * DAY_NS)
 
 
 def send(server, signal, export, tenant):
@@ -60,6 +60,40 @@ def test_archived_trace_opens_by_its_id_and_counts_nowhere(server):
     assert read_starts(server, "archive", root) == [root.start_time_unix_nano, call.start_time_unix_nano]
     traces = server.get_json("/api/v1/traces", "archive", to="now+1m")["traces"]
     assert [trace["trace_id"] for trace in traces] == [fresh.trace_id.hex()]
+
+
+def test_span_beyond_a_short_retention_is_archived_and_a_later_import_is_found(tmp_path):
+    def create_trace(days):
+        root = span(kind=SERVER, start=days_ago(days))
+        attributes = {"db.system.name": "redis", "db.query.text": "GET cart"}
+        return [root, span(kind=CLIENT, parent=root, start=root.start_time_unix_nano, attributes=attributes)]
+
+    with running_server("up", tmp_path, "--retention-spans=30d") as server:
+        server.export(request({"shop": create_trace(10)}))
+        eventually(lambda: count_requests(server, "default", "now-11d"))
+        assert server.stop() == 0
+    with running_server("up", tmp_path, "--retention-spans=7d") as server:
+        archived = create_trace(15)
+        assert send(server, TRACES, request({"shop": archived}), "default").rejected_spans == 0
+        assert len(read_starts(server, "default", archived[0])) == 2
+        assert count_requests(server, "default", "now-29d") == {"shop": (1, 0)}
+        assert server.stop() == 0
+    with running_server("up", tmp_path, "--retention-spans=30d") as server:
+        server.export(request({"shop": [item for days in (20.1, 20.2, 20.3, 20.52) for item in create_trace(days)]}))
+        imported, expired = {"from_": "now-492h", "to": "now-20d"}, {"from_": "now-11d", "to": "now-9d"}
+        eventually(
+            lambda: [edge["calls"] for edge in server.get_json("/api/v1/service-map", **imported)["edges"]] == [3, 3]
+        )
+        search = server.get_json("/api/v1/traces", **imported)
+        statements = server.get_json("/api/v1/statements", database="redis", **imported)["statements"]
+        explanation = server.get_json("/api/v1/explain", service="shop", **imported)
+        (expiry,) = server.get_json("/api/v1/traces", **expired)["meta"]["warnings"]
+
+    assert (search["total"], search["meta"]["kept_from"]) == (3, None)
+    assert "may be incomplete" in search["meta"]["warnings"][0]
+    assert [row["calls"] for row in statements] == [3]
+    assert (explanation["baseline"]["traces"], explanation["window"]["traces"]) == (1, 3)
+    assert "have expired (retention_spans)" in expiry
 
 
 def test_archived_trace_can_be_pinned(server):

@@ -60,7 +60,7 @@ class CollectorMetrics(DeclaredMetrics):
     rejected_spans = counter(
         "spanhouse_spans_rejected_total",
         "spans",
-        "Spans of acknowledged requests that were not stored: with invalid ids, or older than `retention_spans`.",
+        "Spans of acknowledged requests that were not stored: those with invalid ids.",
         ("tenant",),
     )
     accepted_points = counter(

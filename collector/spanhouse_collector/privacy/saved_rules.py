@@ -48,6 +48,11 @@ class SavedRules:
         self._rules: dict[str, list[Rule]] = {}
         self._job = Job(_TASK, self._refresh, silent_errors=(StoreUnavailable,))  # the exporter reports outages
 
+    @property
+    def rows(self) -> dict[str, dict[str, Any]]:
+        """The documents that are in force, by tenant."""
+        return dict(self._rows)
+
     async def load(self) -> None:
         """Read the rules before any data is accepted. Raises StoreError and OperationalError."""
         is_damaged = any(damage.part.table == "documents" for damage in self._store.damage.entries)

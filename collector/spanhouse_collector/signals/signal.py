@@ -11,7 +11,7 @@ from spanhouse_storage.engine.interface import Signal
 # The clock of a sender is wrong if it is more than an hour ahead, or before `EARLIEST_TIME`.
 TRUSTED_FUTURE = 3_600 * 10**9
 MAX_DELAY = 30 * 86_400 * 10**9
-"""Older points are refused, and older spans are archived unless they are within their retention (docs/adr/0006)."""
+"""Older points are refused."""
 
 
 @dataclass(frozen=True, slots=True)

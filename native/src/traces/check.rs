@@ -10,7 +10,7 @@ use crate::scopes::{read_scopes, repeated_bytes};
 use crate::validation::{Validator, validate_text};
 use crate::wire::Wire;
 
-/// Numbers of spans in a request. A span that is too old does not count as invalid.
+/// Numbers of spans in a request. A span with invalid ids does not count as too old.
 #[derive(Default)]
 pub struct SpanCounts {
     pub spans: usize,
@@ -22,7 +22,7 @@ pub struct SpanCounts {
     pub trace_ids: Vec<u8>,
 }
 
-/// Validates a request. `too_old` has the counted times of spans that are not stored, in unix nanoseconds.
+/// Validates a request. `too_old` has the counted times of spans that are archived, in unix nanoseconds.
 pub fn check(validator: &mut Validator, body: &[u8], too_old: Range<u64>) -> Result<SpanCounts> {
     let mut counts = SpanCounts { earliest: u64::MAX, ..SpanCounts::default() };
     validator.request(body, |validator, span| {
@@ -56,10 +56,11 @@ pub fn check(validator: &mut Validator, body: &[u8], too_old: Range<u64>) -> Res
             counts.trace_ids.extend_from_slice(trace_id);
         }
         // A span that is too old has ended before its arrival.
-        if too_old.contains(&counted_time(start, end, i64::MAX)) {
-            counts.too_old += 1;
-        } else if parse_ids(trace_id, span_id).is_err() {
+        let time = counted_time(start, end, i64::MAX);
+        if parse_ids(trace_id, span_id).is_err() {
             counts.invalid_ids += 1;
+        } else if too_old.contains(&time) {
+            counts.too_old += 1;
         }
         Ok(())
     })?;

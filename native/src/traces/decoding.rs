@@ -10,8 +10,7 @@ use crate::frames::{DAY, SECOND, is_plausible};
 use crate::scopes::Scope;
 use crate::wire::{Reader, Wire};
 
-/// Younger spans count in the rollups at their time, even if they are beyond their retention.
-const MIN_ARCHIVE_AGE: i64 = 30 * DAY;
+const DEFAULT_RETENTION: i64 = 30 * DAY;
 
 /// Returns the headers of the valid spans in all scopes, and the rejected spans.
 pub fn read_headers<'a>(
@@ -19,7 +18,7 @@ pub fn read_headers<'a>(
     overrides: &Overrides,
 ) -> Result<(Vec<Header<'a>>, Vec<RejectedSpan<'a>>)> {
     let (mut headers, mut rejected_spans) = (Vec::new(), Vec::new());
-    let archive_age = MIN_ARCHIVE_AGE.max(i64::from(overrides.retention) * SECOND);
+    let archive_age = overrides.retention.map_or(DEFAULT_RETENTION, |seconds| i64::from(seconds) * SECOND);
     for (scope, message) in scopes.iter().flat_map(|scope| scope.items.iter().map(move |&span| (scope, span))) {
         let (mut trace_id, mut span_id, mut parent_id, mut name) = (&[][..], &[][..], NO_PARENT, &[][..]);
         let (mut kind, mut start, mut end, mut flags, mut topics) = (0, 0, 0, 0, 0);

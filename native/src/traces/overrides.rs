@@ -33,7 +33,7 @@ pub struct Overrides {
     pub roles: Vec<(String, Role)>,
     pub weight_key: Option<String>,
     /// How long spans are stored, in seconds.
-    pub retention: u32,
+    pub retention: Option<u32>,
 }
 
 impl Overrides {

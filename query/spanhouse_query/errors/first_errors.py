@@ -19,7 +19,6 @@ from spanhouse_query.filters.span_filter import build_span_filter
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Parameters
 from spanhouse_query.store_access.reader import Meta
-from spanhouse_query.store_access.tiers import spans_retention_start
 from spanhouse_query.store_access.time_range import TimeRange
 
 _MAX_GROUPS = 10_000
@@ -154,7 +153,7 @@ async def _groups_by_hour(
 
 async def _list_hours(context: RequestContext) -> list[_Hour]:
     reader = context.reader
-    since = spans_retention_start(context.settings.retention, reader.now) // DAY_NS * DAY_NS
+    since = reader.kept_from("spans") // DAY_NS * DAY_NS
     sizes = Counter({row["start"]: row["spans"] for row in await reader.rows(HOURS_SQL, since=since // SECOND_NS)})
     if await reader.freshness(LOG.resources):
         since = context.reader.kept_from("logs") // DAY_NS * DAY_NS

@@ -46,7 +46,7 @@ class InstrumentationAnswer(Answer):
 
 async def list_findings(context: RequestContext, parameters: InstrumentationParameters) -> InstrumentationAnswer:
     reader, service = context.reader, parameters.service
-    window = TimeRange(max(parameters.range.start, reader.spans_start), parameters.range.end)
+    window = TimeRange(max(parameters.range.start, reader.kept_from("spans")), parameters.range.end)
     plan = await plan_reading(context, window, longest=10 * SECOND_NS)
     sample = await read_sample(reader, plan, service)
     occurrences = await find_broken_propagation(reader, sample, plan, window)

@@ -106,7 +106,7 @@ async def _complete_id(reader: Reader, prefix: str) -> str:
 async def _find_range(context: RequestContext, trace_id: str) -> tuple[TimeRange, bool]:
     """Return the time range of a trace's records, and whether they must also be read from its copy."""
     rows = await context.reader.few_rows(_TIMES_SQL, {"trace_ids": bind_trace_ids([trace_id])})
-    retained_from = max(context.reader.kept_from("logs"), context.reader.spans_start)
+    retained_from = max(context.reader.complete_from("logs"), context.reader.spans_start)
     copy = None
     if not any(is_unexpired(row["start"], retained_from) for row in rows if not row["lacks_root"]):
         copy = (await read_copies(context.reader, [trace_id])).get(trace_id)

@@ -35,3 +35,8 @@ def describe_expiry(kind: DataKind, kept_from: int, *, is_by_size: bool) -> str:
     subject, period = _KINDS[kind]
     option = "max_data_size" if is_by_size else f"retention_{period}"
     return f"{subject} before {format_instant(kept_from)} have expired ({option})."
+
+
+def describe_imports(kind: DataKind, cutoff: int) -> str:
+    subject, period = _KINDS[kind]
+    return f"{subject} before {format_instant(cutoff)} may be incomplete, because retention_{period} was shorter."

@@ -10,13 +10,13 @@ from opentelemetry import trace
 from pydantic import BaseModel, Field
 from spanhouse_calls.qualified_names import is_qualified
 from spanhouse_runtime.type_aliases import literals
-from spanhouse_runtime.units import MILLISECOND_NS, SECOND_NS
+from spanhouse_runtime.units import MILLISECOND_NS, MINUTE_NS, SECOND_NS
 from spanhouse_storage import QueryPool, Retention, Store
 from spanhouse_storage.cluster.layout import MAX_REPLICA_DELAY
 from spanhouse_storage.engine.interface import Settings
 
 from spanhouse_query.store_access.damage import DamagedData, summarize_damage
-from spanhouse_query.store_access.expiry import DataKind, describe_expiry, expiry_by_age
+from spanhouse_query.store_access.expiry import DataKind, describe_expiry, describe_imports, expiry_by_age
 from spanhouse_query.store_access.free_memory import require_memory
 from spanhouse_query.store_access.inexact_calls import InexactCalls
 from spanhouse_query.store_access.query_cache import QueryCache, TenantCache
@@ -29,6 +29,13 @@ _NOTABLE_WIDENING = 1.1  # a month that begins some minutes earlier needs no war
 WITHIN_SHARD = "/* within one shard */"
 """In a statement, this lets each shard run the subqueries on its own rows. See `keep_on_shards`."""
 
+_ARRIVALS: dict[DataKind, str] = {"spans": "arrivals", "logs": "log_arrivals"}
+_IMPORTS_SQL = """
+SELECT toUnixTimestamp(min(minute)) AS first, toUnixTimestamp(max(minute)) AS last
+FROM %s
+WHERE tenant = {tenant:String} AND minute < toDateTime({cutoff:UInt32}, 'UTC')
+HAVING count() > 0
+"""
 _NEWEST = "toUnixTimestamp64Milli(max(last_seen)) AS newest"
 _IS_RECENT_SENDER = "tenant = {tenant:String} AND last_seen >= fromUnixTimestamp64Milli({since:Int64}, 'UTC')"
 _FROM_RESOURCES = f"FROM resources WHERE {_IS_RECENT_SENDER}"
@@ -229,10 +236,11 @@ class Reader:
         self.tenant = tenant
         self.now = now
         self._retention = retention
+        self._imports_start: dict[DataKind, int] = {}
         self.points_start = self.kept_from("points") // MILLISECOND_NS
         self.minutes_start = retention.kept_from("minutes", now) // MILLISECOND_NS if retention else 0
         self.hours_start = retention.kept_from("hours", now) // MILLISECOND_NS if retention else 0
-        self.spans_start = self.kept_from("spans")
+        self.spans_start = self.complete_from("spans")
         self.warnings: list[str] = []
         self._expired_before: int | None = None
         self.time_range = TimeRange(0, MAX_STORED_TIME)
@@ -317,14 +325,39 @@ class Reader:
         if name not in self.tiers_read:
             self.tiers_read = sorted([*self.tiers_read, name], key=literals(TierName).index)
 
-    def kept_from(self, kind: DataKind) -> int:
+    def complete_from(self, kind: DataKind) -> int:
         """Return the time before which some data may be deleted, by its age or for space, in nanoseconds since 1970."""
         by_age = expiry_by_age(kind, self._retention, self.now) if self._retention else 0
         return max(by_age, self._deleted_by_size(kind))
 
+    def kept_from(self, kind: DataKind) -> int:
+        """Return the time from which to read some data. Only imports make it earlier than `complete_from`."""
+        return self._imports_start.get(kind, self.complete_from(kind))
+
+    async def include_imports(self, start: int) -> None:
+        """Move `kept_from` back to the spans and logs that were imported after their retention was raised.
+
+        A period of 7 days has deleted February, and is raised to 90 days. Then spans of February 10 to 12 arrive. A
+        request that starts before their end reads from February 10. One that starts later finds February expired.
+        """
+        for kind, table in _ARRIVALS.items():
+            if self._retention is None or kind not in self._retention.cutoffs:
+                continue
+            period_start = max(
+                replace(self._retention, cutoffs={}).kept_from(kind, self.now), self._deleted_by_size(kind)
+            )
+            cutoff = self.complete_from(kind)
+            if max(start, period_start) >= cutoff:
+                continue
+            rows = await self.cached_rows([table], _IMPORTS_SQL % table, cutoff=cutoff // MINUTE_NS * 60)
+            if rows and max(start, period_start) < rows[0]["last"] * SECOND_NS + MINUTE_NS:
+                self._imports_start[kind] = max(period_start, rows[0]["first"] * SECOND_NS)
+
     def note_expiry(self, kind: DataKind, start: int) -> int | None:
         """Let the response say so if some data after `start` may be deleted, and then return `kept_from`."""
-        kept_from = self.kept_from(kind)
+        kept_from, complete_from = self.kept_from(kind), self.complete_from(kind)
+        if max(start, kept_from) < complete_from:
+            self.warn(describe_imports(kind, complete_from))
         if not kept_from or start >= kept_from:
             return None
         self._expired_before = max(kept_from, self._expired_before or 0)

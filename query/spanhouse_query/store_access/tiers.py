@@ -47,11 +47,6 @@ def retention_start(tier: Tier, retention: Retention, now: int) -> int:
     return round_up(retention.kept_from(period, now), DAY_NS)
 
 
-def spans_retention_start(retention: Retention, now: int) -> int:
-    """Return the time before which spans may already be deleted, in nanoseconds since 1970."""
-    return retention.kept_from("spans", now)
-
-
 def finest_tier(start: int, retention: Retention, now: int) -> Tier:
     """Return the finest rollup that still has data from `start` on, or the daily rollup if none has."""
     return next((tier for tier in TIERS if retention_start(tier, retention, now) <= start), DAY_TIER)

@@ -64,7 +64,7 @@ ORDER BY calls DESC, operation, peer, callee
 
 
 async def call_targets(context: RequestContext, parameters: CallTargetsParameters) -> CallTargetsAnswer:
-    window = TimeRange(max(parameters.range.start, context.reader.spans_start), parameters.range.end)
+    window = TimeRange(max(parameters.range.start, context.reader.kept_from("spans")), parameters.range.end)
     plan = await plan_reading(context, window, longest=10 * SECOND_NS, size=_SAMPLE_SIZE)
     calls = []
     if plan.slices:

@@ -7,7 +7,6 @@ from spanhouse_runtime.units import DAY_NS, SECOND_NS
 from spanhouse_query.compat.jaeger.answers import JaegerDependency, JaegerOperation
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.service_map.service_map import ServiceMapParameters, read_service_map
-from spanhouse_query.store_access.tiers import spans_retention_start
 from spanhouse_query.store_access.time_range import TimeRange
 
 # The daily rollup has the names of all spans, however late they arrived, and is the smallest.
@@ -43,7 +42,7 @@ async def service_operations(context: RequestContext, service: str, kind: str = 
 
 def _first_day(context: RequestContext) -> int:
     """Return the start of the day of the oldest stored spans, in unix seconds."""
-    return spans_retention_start(context.settings.retention, context.reader.now) // DAY_NS * DAY_NS // SECOND_NS
+    return context.reader.kept_from("spans") // DAY_NS * DAY_NS // SECOND_NS
 
 
 async def service_dependencies(context: RequestContext, time_range: TimeRange) -> list[JaegerDependency]:
