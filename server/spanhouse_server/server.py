@@ -68,6 +68,7 @@ from spanhouse_server.maintenance.maintenance import Maintenance
 from spanhouse_server.monitor_service import MonitorService
 from spanhouse_server.open_pages import OpenPageMiddleware
 from spanhouse_server.privacy import endpoints as privacy_api
+from spanhouse_server.privacy.shared_rules import SharedRules
 from spanhouse_server.process_tuning import freeze_imports, raise_file_limit, switch_threads_sooner, tune_allocator
 from spanhouse_server.promotion import create_move, run_move, settings_at_start
 from spanhouse_server.reloaded_files import ReloadedFiles
@@ -285,6 +286,8 @@ class Server:
             self._saved_rules = SavedRules(self._store, self._files.privacy, None)
             await self._saved_rules.refresh()
         self._tasks.start(self._saved_rules.follow(), "privacy-rules")
+        if self._group:
+            self._tasks.start(SharedRules(self._store, self._saved_rules, self._group).run(), "group-privacy-rules")
 
     async def _start_collector(self) -> None:
         if not self._role.collects:

@@ -13,7 +13,7 @@ from contextlib import ExitStack, closing, suppress
 import pytest
 import trustme
 
-from tests.support.command import SHUTDOWN_TIMEOUT, running_command, running_server
+from tests.support.command import SHUTDOWN_TIMEOUT, run_command, running_command, running_server
 from tests.support.effort import IS_RELEASE
 from tests.support.polling import MAX_SECONDS, eventually
 from tests.support.ports import free_ports
@@ -156,3 +156,26 @@ def test_kills_of_the_primary_lose_no_confirmed_change(tmp_path, has_witness):
             assert [rule_group["name"] for rule_group in rule_groups] == [f"own-{name}"]
         assert not any("s3cr3t" in log.read_text() for log in tmp_path.glob("*.log"))
         print(f"{KILLS} kills, {group.confirmations} confirmed changes")
+
+
+@pytest.mark.slow
+def test_saved_privacy_rules_reach_all_members_and_a_deletion_names_them(tmp_path):
+    def save(name, text):
+        revision = group.request(name, "GET", "privacy/rules")[1]["revision"]
+        assert group.request(name, "PUT", f"privacy/rules?revision={revision}", {"text": text})[0] == 200
+
+    def wait_for(name, text):
+        eventually(lambda: group.request(name, "GET", "privacy/rules")[1]["text"] == text)
+
+    (tmp_path / "alerting.yaml").write_text("builtin_rules: false\n")
+    with ExitStack() as stack:
+        group = Group(tmp_path, stack, has_witness=True)
+        save("a", "- drop: user.id")
+        wait_for("b", "- drop: user.id")
+        assert group.servers["a"].stop() == 0
+        save("b", "- mask: user.id")
+        group.start("a")
+        wait_for("a", "- mask: user.id")
+        preview = run_command("delete", f"--data-dir={tmp_path / 'a'}", "--service=shop", "--dry-run")
+
+    assert "repeat this on b, c" in preview.stdout, preview.stderr

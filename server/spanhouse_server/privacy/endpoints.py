@@ -22,7 +22,7 @@ from spanhouse_server.privacy.findings import PersonalAttribute, find_personal
 from spanhouse_server.privacy.preview import MAX_ATTRIBUTES, ItemCounts, PrivacyPreview, count_items, preview_rules
 from spanhouse_server.privacy.sample import read_sample
 
-_DOCUMENT_ID = "rules"
+DOCUMENT_ID = "rules"
 _MAX_PATTERNS = 1000  # all tenants share the time of the collectors
 
 
@@ -75,7 +75,7 @@ class PrivacyApi:
         self._limiter = CapacityLimiter(1)
 
     async def get_privacy_rules(self, context: RequestContext, parameters: NoParameters) -> PrivacyRules:
-        document = await self._documents.latest(context.reader.tenant, _DOCUMENT_ID)
+        document = await self._documents.latest(context.reader.tenant, DOCUMENT_ID)
         rewriters = await to_thread.run_sync(self._list_rewriters, context.reader.tenant, document.content)
         rules = [_describe(rule) for rewriter in rewriters for rule in rewriter.rules.rules]
         text = document.content if document.content.strip() else ""
@@ -88,7 +88,7 @@ class PrivacyApi:
     async def save_privacy_rules(self, context: RequestContext, parameters: SaveParameters) -> PrivacyRules:
         await to_thread.run_sync(self._parse, parameters.body.text, limiter=self._limiter)
         content = parameters.body.text or "\n"  # an empty document counts as deleted, and has no revision
-        await self._documents.replace(context.reader.tenant, _DOCUMENT_ID, parameters.revision, content)
+        await self._documents.replace(context.reader.tenant, DOCUMENT_ID, parameters.revision, content)
         if self._saved_rules:
             await self._saved_rules.refresh()
         return await self.get_privacy_rules(context, NoParameters())
@@ -98,7 +98,7 @@ class PrivacyApi:
         return await to_thread.run_sync(preview_rules, await read_sample(context), rewriter, limiter=self._limiter)
 
     async def find_personal_data(self, context: RequestContext, parameters: NoParameters) -> PrivacyFindings:
-        document = await self._documents.latest(context.reader.tenant, _DOCUMENT_ID)
+        document = await self._documents.latest(context.reader.tenant, DOCUMENT_ID)
         rewriters = await to_thread.run_sync(self._list_rewriters, context.reader.tenant, document.content)
         items, has_key = await read_sample(context), self._policy.key is not None
         findings = await to_thread.run_sync(find_personal, items, rewriters, has_key, limiter=self._limiter)

@@ -144,6 +144,8 @@ async def _run(
                     await _refuse_everything(mutations, answer)
                 if directory and directory.promoted_engine.exists():
                     answer.notes.append(f"{directory.promoted_engine} still has the data from before the promotion.")
+                if others := [name for name, _ in maintenance.settings.members if name != maintenance.settings.member]:
+                    answer.notes.append(f"Other members have their own data; repeat this on {', '.join(others)}.")
                 if delete:
                     await _record(context, request, answer)
                     await search_quarantine(delete=True)
