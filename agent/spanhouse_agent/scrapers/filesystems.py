@@ -22,7 +22,6 @@ _UTILIZATION = Metric("system.filesystem.utilization", "1", "Used share of the s
 _INODES = Metric("system.filesystem.inodes.usage", "{inode}", "Inodes in each state", "up_down_counter")
 _READ_ONLY = Metric("system.filesystem.became_read_only", "", "Whether a file system that was writable is read-only")
 
-_MAX_FILE_SYSTEMS = 5
 _HIGH_INODE_SHARE = 0.8
 # Types that are in memory, or are views of the kernel or of other file systems.
 _VIRTUAL_TYPES = frozenset({
@@ -69,7 +68,7 @@ class _Mount:
 
 
 class FilesystemScraper:
-    """Reports the fullest file systems. timeout: seconds to wait for each, because one on a network can hang.
+    """Reports all file systems. timeout: seconds to wait for each, because one on a network can hang.
 
     Problems are reported once more after their end, so that their alerts resolve at once.
     """
@@ -126,7 +125,7 @@ class FilesystemScraper:
 def _fullest(usages: Mapping[_Mount, _Usage]) -> list[tuple[_Mount, _Usage]]:
     """Leave out file systems without a limit, which report zeros or more free units than they have."""
     limited = [(mount, usage) for mount, usage in usages.items() if min(usage) >= 0 and any(usage)]
-    return sorted(limited, key=lambda item: (-item[1].share, item[0].mountpoint))[:_MAX_FILE_SYSTEMS]
+    return sorted(limited, key=lambda item: (-item[1].share, item[0].mountpoint))
 
 
 def _usage_points(metric: Metric, now: int, mount: _Mount, usage: _Usage) -> list[Point]:

@@ -43,6 +43,7 @@ _GROUPS = dict.fromkeys(SCRAPERS, SYSTEM) | {"network": NETWORK, "connections": 
 MAX_SERIES = 10
 MAX_POINTS = 95
 """Leaves room for the agent's own metrics in a report of 100 points."""
+_FILE_SYSTEM_SHARE = 17  # the points of five file systems; those of further ones are added to a report
 _ENTRY_POINTS = "spanhouse_agent_scrapers"
 
 
@@ -104,14 +105,15 @@ class HostScrapers:
         new_results = self._calls.run({name: partial(_run, self._scrapers[name], now_ns) for name in names})
         self._results |= {name: new_results.get(name, []) for name in names}
         results = dict(self._results)
-        # The limits do not apply to these: a machine that was left out could fail unnoticed.
-        machines = results.pop("virtual_machines", [])
+        # The limits do not apply to these: a machine or file system that was left out could fail unnoticed.
+        machines, file_systems = results.pop("virtual_machines", []), results.pop("filesystem", [])
+        room = MAX_POINTS - min(len(file_systems), _FILE_SYSTEM_SHARE)
         report: list[Point] = []
         series: Counter[str] = Counter()
         for point in (point for points in results.values() for point in points):
             name = point.metric.name
             series[name] += 1
-            if series[name] <= MAX_SERIES and len(report) < MAX_POINTS:
+            if series[name] <= MAX_SERIES and len(report) < room:
                 report.append(point)
             elif name not in self._limited_metrics:
                 self._limited_metrics.add(name)
@@ -119,7 +121,7 @@ class HostScrapers:
                     "leaving out points of %s: a report has at most %d series per metric and %d points of scrapers"
                 )
                 logger.warning(message, name, MAX_SERIES, MAX_POINTS)
-        return report + machines
+        return report + file_systems + machines
 
 
 def _run(scraper: Scraper, now: int) -> list[Point]:
