@@ -35,6 +35,9 @@ ALERTS = """
 INSERT INTO alert_changes (tenant, kind, key, batch) SELECT 't', 'alert', 'a', 7;
 INSERT INTO leases (name, epoch, claim) SELECT 'alerting', 1, 7
 """
+NEW_SPAN = """
+INSERT INTO spanhouse_shard.spans_v2 (tenant, ts) SELECT 'new', fromUnixTimestamp64Nano({start:Int64}, 'UTC')
+"""
 LATER_PROGRESS = """
 INSERT INTO edge_progress (watermark, version) SELECT now() + 7200, max(version) + 1 FROM edge_progress
 """
@@ -76,9 +79,9 @@ def insert_call(store, tmp_path, start):
     store.insert_segment(tmp_path / "segment", secrets.token_hex())
 
 
-def contents(store, table):
+def contents(store, table, condition="true"):
     final = "" if table in ("spans_v2", "arrivals", "metric_numbers", "alert_changes") else "FINAL"
-    return store.rows(f"SELECT count(), sum(cityHash64(formatRow('TSV', *))) FROM {table} {final}")
+    return store.rows(f"SELECT count(), sum(cityHash64(formatRow('TSV', *))) FROM {table} {final} WHERE {condition}")
 
 
 def test_interrupted_move_stores_each_row_once(store, old, tmp_path, monkeypatch):
@@ -118,8 +121,10 @@ def test_interrupted_move_stores_each_row_once(store, old, tmp_path, monkeypatch
         move_database(store, "old")
 
 
-def test_partition_is_linked_again_if_its_links_were_lost(store, old, tmp_path, monkeypatch):
-    insert_call(old, tmp_path, time.time_ns())
+@pytest.mark.parametrize("has_new_span", [False, True])
+def test_partition_is_linked_again_if_its_links_were_lost(store, old, tmp_path, monkeypatch, has_new_span):
+    start = time.time_ns()
+    insert_call(old, tmp_path, start)
     command = store.command
 
     def lose_links(sql, values=None):
@@ -132,8 +137,10 @@ def test_partition_is_linked_again_if_its_links_were_lost(store, old, tmp_path, 
     with pytest.raises(StoreUnavailable, match="interrupted"):
         move_database(store, "old")
     monkeypatch.setattr(store, "command", command)
+    if has_new_span:
+        store.command(NEW_SPAN, {"start": start})
     move_database(store, "old")
-    assert contents(store, "spans_v2") == contents(old, "spans_v2")
+    assert contents(store, "spans_v2", "tenant != 'new'") == contents(old, "spans_v2")
 
 
 def test_old_retention_does_not_replace_forever(store, old, tmp_path):

@@ -17,6 +17,7 @@ from spanhouse_storage.errors import StoreError
 from spanhouse_storage.schema_changes import change_schema
 from spanhouse_storage.sql import identifier, literal
 from spanhouse_storage.store import Store
+from spanhouse_storage.tables import HISTORY
 
 STAGING_PREFIX = "staged_"
 _WHOLE_TABLE = ""
@@ -110,10 +111,15 @@ class TableMove:
             self._adopt_ttl()
             self._create_staging_table()
             records = self._records()
-            for name in partitions:
+            for name, partition in partitions.items():
                 self._before_step()
                 if name not in records:
                     self._record(name, self._stage(name).block)
+                elif self.table in HISTORY and HISTORY[self.table].insert == "arrived":
+                    # Not all: a deletion may have removed some, and a repeated segment may have brought some.
+                    if 2 * self._count_moved_rows(name) > partition.rows:
+                        continue
+                    self._stage(name)
                 elif not self._has_parts(name):  # the links were lost
                     self._stage(name)
                 elif self._was_moved(name):
@@ -156,11 +162,22 @@ class TableMove:
                 return partition
         raise StoreError(f"the partition {name} of {self.source} has {partition.rows} rows, but its link has {staged}")
 
-    def _has_parts(self, name: str) -> bool:
-        """Return whether the staging table or the new table has a partition, once both are up to date."""
+    def _count_moved_rows(self, name: str) -> int:
+        """Count the new table's rows from the segments of an old partition. Unlike parts, they outlast merges."""
+        self._sync_replicas()
+        condition = f"_partition_id = {literal(name)}"
+        is_old = f"arrived IN (SELECT arrived FROM {self.source} WHERE {condition})"
+        (row,) = self._store.rows(f"SELECT count() AS total FROM {self._target} WHERE {condition} AND {is_old}")
+        return int(row["total"])
+
+    def _sync_replicas(self) -> None:
         if self._is_replicated:
             for table in (self._staging, self._target):
                 self._store.command(f"SYSTEM SYNC REPLICA {table} LIGHTWEIGHT")
+
+    def _has_parts(self, name: str) -> bool:
+        """Return whether the staging table or the new table has a partition, once both are up to date."""
+        self._sync_replicas()
         tables = ((self._old, self._staging_name), (self._database, self.table))
         return any(self._part_hashes(database, table, name, with_merged=False) for database, table in tables)
 
