@@ -82,7 +82,7 @@ def test_all_clients_have_the_settings_of_a_user_without_a_profile(server):
         # Unlike a server, this engine changes a few defaults for all users, which a reset of `compatibility` undoes.
         assert settings.items() - expected.items() - defaults.items() == set()
         assert {name: settings[name] for name in CHANGED} == {name: expected[name] for name in CHANGED}
-        assert settings["async_insert"] == "0"
+        assert settings["async_insert"] == settings["log_queries"] == "0"
 
 
 def test_embedded_engine_has_the_settings_of_the_table(open_shared_store):

@@ -41,6 +41,9 @@ PREFERRED_SETTINGS: Settings = {
 # names the zone wherever it derives hours or days.
 UTC: Settings = {"session_timezone": "UTC"}
 
+# For servers, whose `query_log` would keep the search texts of users beyond any deletion. They can forbid this too.
+UNLOGGED: Settings = {"log_queries": 0}
+
 # Each of these modes must be `throw`. Another one shortens a result silently when it reaches one of the limits.
 OVERFLOW_MODES = {
     "read_overflow_mode": ("max_rows_to_read", "max_bytes_to_read"),

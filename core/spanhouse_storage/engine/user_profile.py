@@ -23,6 +23,7 @@ from spanhouse_storage.engine.client_settings import (
     REQUIRED_SETTINGS,
     RESET_SETTINGS,
     SPILL_THRESHOLDS,
+    UNLOGGED,
     UTC,
 )
 from spanhouse_storage.engine.interface import Settings
@@ -76,9 +77,9 @@ class UserProfile:
 
         to_reset = self._select(RESET_SETTINGS)
         resets = {name: setting.default for name, setting in to_reset.items() if setting.value != setting.default}
-        optional = self.fit(self._known({**resets, **modes, **PREFERRED_SETTINGS, **UTC}))
+        optional = self.fit(self._known({**resets, **modes, **PREFERRED_SETTINGS, **UTC, **UNLOGGED}))
         forbidden = _find_forbidden(client, optional)
-        if harmful := {name: value for name, value in forbidden.items() if name not in UTC}:
+        if harmful := {name: value for name, value in forbidden.items() if name not in {*UTC, *UNLOGGED}}:
             logger.warning("%s forbids %s; continuing, but results may differ", self._owner, _describe(harmful))
         return {name: value for name, value in optional.items() if name not in forbidden} | required
 
