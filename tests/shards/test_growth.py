@@ -68,7 +68,8 @@ def test_windows_keep_their_shard_if_the_change_is_interrupted(tmp_path, monkeyp
         servers.kill(1)
         refused = invoke_command("shards", *servers.flags, "--use=2")
         assert "no server of the shard 02 responds" in refused.stderr
-        assert invoke_command("shards", *servers.flags).stdout.splitlines()[2].split()[-1] == "down"
+        listed = invoke_command("shards", *servers.flags)
+        assert (listed.returncode, listed.stdout.splitlines()[2].split()[-1]) == (1, "down")
         servers.start(1)
         with monkeypatch.context() as patch, pytest.raises(StoreUnavailable):  # noqa: PT012
             patch.setattr(growth, "change_schema", fail)

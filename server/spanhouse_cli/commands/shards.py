@@ -28,7 +28,7 @@ def shards(configuration: Configuration, count: int | None, as_json: bool) -> No
     """List the shards of a cluster, or use more of them.
 
     A shard that was added with `spanhouse migrate` gets data within ten seconds after --use. Stored data stays where
-    it is, and the number of shards in use cannot shrink.
+    it is, and the number of shards in use cannot shrink. Exit code 1 means that a whole shard is down.
     """
     from spanhouse_server.component_config import store_config
     from spanhouse_server.promotion import follow_promotion
@@ -55,6 +55,9 @@ def shards(configuration: Configuration, count: int | None, as_json: bool) -> No
     else:
         head = ("SHARD", "IN USE", "REPLICA", "ADDRESS", "STATE", "SPANS", "SIZE")
         click.echo(format_table([head, *(_format_row(server, server.shard in names[:used]) for server in servers)]))
+    running = {server.shard for server in servers if server.responds}
+    if down := [name for name in names if name not in running]:
+        raise CommandError(f"no server of the shard {', '.join(down)} responds")
 
 
 def _describe(shard: str, is_used: bool, servers: list[ServerState]) -> dict[str, Any]:

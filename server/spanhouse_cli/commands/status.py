@@ -43,7 +43,7 @@ def status(configuration: Configuration, as_json: bool) -> None:
     """Show the status of a running Spanhouse.
 
     Connects to --http if it is set, otherwise to the process that runs on --data-dir, otherwise to the default address.
-    Exit code 1 means that no server answers or that it is not ready, so this works as a health check of a container.
+    Exit code 1 means that no server answers, that it is not ready, or that a whole shard of its cluster is down.
     """
     server = find_server(configuration)
     ready = server.request("GET", "/readyz")[0] == 200
@@ -51,6 +51,10 @@ def status(configuration: Configuration, as_json: bool) -> None:
     click.echo(format_json(document) if as_json else _format_status(server, ready, document))
     if not ready:
         raise CommandError(f"Spanhouse at {server.url} runs, but is not ready")
+    replicas = document.get("store", {}).get("replicas") or []
+    running = {replica["shard"] for replica in replicas if replica["is_up"]}
+    if down := sorted({str(replica["shard"]) for replica in replicas if replica["shard"] not in running}):
+        raise CommandError(f"no server of the shard {', '.join(down)} responds")
 
 
 def _read_status(server: Server) -> dict[str, Any]:
