@@ -112,4 +112,4 @@ def test_only_periods_that_are_not_set_follow_the_store(empty_store):
     assert choose(retention_logs="7d") == replace(LONG, logs=7 * DAY)
     assert choose(retention_spans="45d") == replace(LONG, spans=45 * DAY)
     assert choose(retention_hours="40d") == replace(LONG, hours=LONG.minutes)
-    assert choose(retention_important="10d") == replace(LONG, important=LONG.spans)
+    assert choose(retention_important="10d") == replace(LONG, important=LONG.spans, keeps_pins=False)
