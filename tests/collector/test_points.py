@@ -37,7 +37,7 @@ from spanhouse_storage import Store, StoreUnavailable
 
 from tests.collector.fault_injection import fail_calls
 from tests.support.clock import NOW
-from tests.support.metrics import NOT_RECORDED, gauge, metrics_request, number
+from tests.support.metrics import NOT_RECORDED, gauge, histogram, metrics_request, number
 from tests.support.spans import key_values
 
 HOUR, DAY = 3_600 * 10**9, 86_400 * 10**9
@@ -122,12 +122,17 @@ def is_valid(metric, point, now):
             return point.HasField("as_double") or point.HasField("as_int")
         case HistogramDataPoint():
             counts, bounds = list(point.bucket_counts), list(point.explicit_bounds)
-            are_ascending = not any(map(isnan, bounds)) and all(low < high for low, high in pairwise(bounds))
-            has_valid_counts = len(counts) == len(bounds) + 1 and sum(counts) == point.count
-            return (are_ascending and has_valid_counts) or (not counts and not bounds)
+            if len(counts) == len(bounds):
+                counts.append(max(0, point.count - sum(counts)))
+            are_ascending = not any(map(isnan, bounds)) and all(low <= high for low, high in pairwise(bounds))
+            return are_ascending and len(counts) == len(bounds) + 1 and is_close(sum(counts), point.count)
         case ExponentialHistogramDataPoint():
             counts = [*point.positive.bucket_counts, *point.negative.bucket_counts]
-            return point.zero_count + sum(counts) == point.count
+            return is_close(point.zero_count + sum(counts), point.count)
+
+
+def is_close(total, count):
+    return total < 2**64 and abs(total - count) <= max(10, count / 10)
 
 
 @pytest.mark.slow
@@ -136,7 +141,30 @@ def test_rejected_points_are_counted_exactly(request):
     validity = [is_valid(metric, point, NOW) for metric, point in points_of(request)]
     result = validate_request(METRICS, request.SerializeToString(), 100, Arrival(NOW)).total
     assert (result.items, result.rejected) == (len(validity), validity.count(False))
-    assert bool(result.message) == (False in validity)
+    assert bool(result.message) == (False in validity or result.repairs > 0)
+
+
+@pytest.mark.parametrize(
+    ("sent", "stored"),
+    [
+        ((101, [10, 100], [90, 10, 0]), (100, [10, 100], [90, 10, 0])),
+        ((0, [10], [1, 0]), (1, [10], [1, 0])),
+        ((7, [10, 100], [4, 2]), (7, [10, 100], [4, 2, 1])),
+        ((6, [10, inf], [4, 2]), (6, [10], [4, 2])),
+        ((7, [10, inf], [4, 2, 0]), (6, [10, inf], [4, 2, 0])),
+        ((7, [10, 10], [4, 2, 1]), (7, [10], [6, 1])),
+    ],
+)
+def test_small_inconsistency_of_histogram_is_repaired(sent, stored):
+    count, bounds, counts = sent
+    point = HistogramDataPoint(time_unix_nano=NOW, count=count, explicit_bounds=bounds, bucket_counts=counts)
+    request = validate_request(METRICS, request_with(histogram("h", point)).SerializeToString(), 10, Arrival(NOW))
+    ((body, _),) = request.parts
+    ((_, point),) = points_of(ExportMetricsServiceRequest.FromString(body))
+    assert (point.count, list(point.explicit_bounds), list(point.bucket_counts)) == stored
+    assert (request.total.rejected, request.total.repairs) == (0, 1)
+    assert request.total.message.endswith("of the histogram 'h'")
+    assert METRICS.validate(body, Arrival(NOW)) == ValidationResult(1)
 
 
 def test_points_beyond_retention_are_rejected():
@@ -167,9 +195,9 @@ def request_with_all_kinds_of_points(now):
             HistogramDataPoint(
                 **common_fields(), count=sum(counts) % 2**64 + difference, bucket_counts=counts, explicit_bounds=bounds
             )
-            for counts, bounds, difference in product(BUCKETS, BOUNDS, (0, 1))
+            for counts, bounds, difference in product(BUCKETS, BOUNDS, (0, 1, 11))
         )
-        for negatives, positives, difference in product(BUCKETS, BUCKETS, (0, 1)):
+        for negatives, positives, difference in product(BUCKETS, BUCKETS, (0, 1, 11)):
             point = metrics.add(name=name).exponential_histogram.data_points.add(**common_fields(), zero_count=3)
             point.count = (3 + sum(negatives) + sum(positives)) % 2**64 + difference
             point.negative.bucket_counts.extend(negatives)

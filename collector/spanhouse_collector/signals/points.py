@@ -1,4 +1,4 @@
-"""The OTLP signal "metrics". Invalid points are removed from their request, because all others are stored."""
+"""The OTLP signal "metrics". Invalid points are repaired or removed in their request, because all are stored."""
 
 from collections import Counter
 from itertools import chain, islice, repeat
@@ -10,11 +10,13 @@ from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import (
 from spanhouse_storage.engine import interface
 lazy from spanhouse_native import ItemCounts, check_metrics
 
+from spanhouse_collector.signals.histogram_repair import repair_bounds, repair_count
 from spanhouse_collector.signals.signal import (
     MAX_DELAY,
     TRUSTED_FUTURE,
     Arrival,
     OtlpSignal,
+    Repairs,
     ValidationResult,
 )
 
@@ -25,8 +27,9 @@ INVALID_TIME = (
 )
 NO_VALUE = "without a value and without the flag that says so"
 INVALID_BOUNDS = "with bounds that are not numbers in ascending order, or not one less than bucket counts"
-INVALID_COUNT = "whose bucket counts do not add up to their count"
+INVALID_COUNT = "whose bucket counts add up to far more or less than their count"
 _ERRORS = ("", NO_NAME, INVALID_TIME, NO_VALUE, INVALID_BOUNDS, INVALID_COUNT)  # by the verdict of the module
+_REPAIRS = {INVALID_BOUNDS: repair_bounds, INVALID_COUNT: repair_count}
 
 _MAX_ITEM_BYTES = 16 << 20  # a bucket count of one byte takes eight bytes in memory, and as many in ClickHouse
 
@@ -37,17 +40,22 @@ def _check(body: bytes, arrival: Arrival) -> ItemCounts:
 
 
 def _conclude(body: bytes, counts: ItemCounts, _: Arrival) -> ValidationResult:
-    """Remove invalid points. The message for the sender has each reason, with an example of a metric."""
+    """Repair or remove invalid points. The message for the sender has each reason, with an example of a metric."""
     if not counts.verdicts:
         return ValidationResult(counts.items)
     request, verdicts = ExportMetricsServiceRequest.FromString(body), chain(counts.verdicts, repeat(0))
     scopes = (scope for resource in request.resource_metrics for scope in resource.scope_metrics)
     errors: Counter[int] = Counter()
     examples: dict[int, str] = {}
+    repairs = Repairs()
     for metric in (metric for scope in scopes for metric in scope.metrics):
         kind = metric.WhichOneof("data")
         points = getattr(metric, kind).data_points if kind else []
         own_verdicts = list(islice(verdicts, len(points)))
+        for place, verdict in enumerate(own_verdicts):
+            if (repair := _REPAIRS.get(_ERRORS[verdict])) and repair(points[place]):
+                repairs.add("the count or the bounds of the histogram", metric.name)
+                own_verdicts[place] = 0
         if any(own_verdicts):
             valid_points = [point for point, verdict in zip(points, own_verdicts, strict=True) if not verdict]
             del points[:]
@@ -57,8 +65,10 @@ def _conclude(body: bytes, counts: ItemCounts, _: Arrival) -> ValidationResult:
     reasons = "; ".join(
         f"{count} {_ERRORS[error]} (metric {examples[error]!r:.100})" for error, count in errors.items()
     )
-    message = f"points rejected: {errors.total()} of {counts.items}: {reasons}"
-    return ValidationResult(counts.items, errors.total(), message, body=request.SerializeToString())
+    message = f"points rejected: {errors.total()} of {counts.items}: {reasons}" if errors else ""
+    return ValidationResult(counts.items, errors.total(), message, body=request.SerializeToString()).with_repairs(
+        repairs
+    )
 
 
 METRICS = OtlpSignal(

@@ -60,7 +60,8 @@ class ValidationResult:
             return parts[0]
         message = "; ".join(dict.fromkeys(part.message for part in parts if part.message))
         items, rejected = sum(part.items for part in parts), sum(part.rejected for part in parts)
-        return ValidationResult(items, rejected, message, shortened=sum(part.shortened for part in parts))
+        repairs, shortened = sum(part.repairs for part in parts), sum(part.shortened for part in parts)
+        return ValidationResult(items, rejected, message, repairs, shortened=shortened)
 
     @property
     def is_complete(self) -> bool:
