@@ -22,39 +22,23 @@ _CACHE_SIZE = 200_000
 """Series of all tenants, about 1 kB each."""
 _BATCH_SIZE = 5_000
 
-_IS_SELECTED = f"tenant = {{tenant:String}} AND series IN {{ids:Array(UInt64)}} AND {HAS_POINTS}"
 _SERIES = f"""
 SELECT
     metric,
-    type::String AS metric_type,
-    unit,
-    temporality::String AS metric_temporality,
-    monotonic,
-    s.series AS id,
-    s.scope_name AS scope,
-    s.attributes AS attributes,
-    r.attributes AS resource
-FROM
-(
-    SELECT
-        metric,
-        series,
-        any(type) AS type,
-        any(unit) AS unit,
-        any(temporality) AS temporality,
-        any(monotonic) AS monotonic,
-        any(scope_name) AS scope_name,
-        any(attributes) AS attributes,
-        any(resource_id) AS resource_id
-    FROM metric_series
-    WHERE {_IS_SELECTED}
-    GROUP BY metric, series
-) AS s
-ANY LEFT JOIN
-(
-    SELECT id, attributes FROM resources
-    WHERE tenant = {{tenant:String}} AND id IN (SELECT resource_id FROM metric_series WHERE {_IS_SELECTED})
-) AS r ON r.id = s.resource_id
+    series AS id,
+    any(type)::String AS metric_type,
+    any(unit) AS unit,
+    any(temporality)::String AS metric_temporality,
+    any(monotonic) AS monotonic,
+    any(scope_name) AS scope,
+    any(attributes) AS attributes,
+    any(resource_id) AS resource_id
+FROM metric_series
+WHERE tenant = {{tenant:String}} AND series IN {{ids:Array(UInt64)}} AND {HAS_POINTS}
+GROUP BY metric, series
+"""
+_RESOURCES = """
+SELECT id, attributes FROM resources WHERE tenant = {tenant:String} AND id IN {ids:Array(UInt64)} LIMIT 1 BY id
 """
 
 
@@ -128,9 +112,13 @@ async def read_stored_series(reader: Reader, ids: Sequence[int], points_from: in
     cache, tenant = _caches.setdefault(reader.store, {}), reader.tenant
     series = {series_id: cached for series_id in ids if (cached := cache.get((tenant, series_id)))}
     missing = [series_id for series_id in ids if series_id not in series]
+    # A resource can be large and have thousands of series, so these share its attributes.
+    resources: dict[int, Mapping[str, str]] = {}
     for first in range(0, len(missing), _BATCH_SIZE):
         rows = await reader.rows(_SERIES, ids=missing[first : first + _BATCH_SIZE], points_from=points_from)
-        batch = await to_thread.run_sync(_parse_rows, rows)
+        if new_ids := {row["resource_id"] for row in rows} - resources.keys():
+            resources |= {row["id"]: row["attributes"] for row in await reader.rows(_RESOURCES, ids=sorted(new_ids))}
+        batch = await to_thread.run_sync(_parse_rows, rows, resources)
         series |= {s.id: s for s in batch}
         if len(cache) + len(batch) > _CACHE_SIZE:
             cache.clear()
@@ -139,8 +127,11 @@ async def read_stored_series(reader: Reader, ids: Sequence[int], points_from: in
     return [series[series_id] for series_id in ids if series_id in series]
 
 
-def _parse_rows(rows: Sequence[Mapping[str, Any]]) -> list[StoredSeries]:
-    return [StoredSeries(row["id"], metric_of(row), row["scope"], row["attributes"], row["resource"]) for row in rows]
+def _parse_rows(rows: Sequence[Mapping[str, Any]], resources: Mapping[int, Mapping[str, str]]) -> list[StoredSeries]:
+    return [
+        StoredSeries(row["id"], metric_of(row), row["scope"], row["attributes"], resources.get(row["resource_id"], {}))
+        for row in rows
+    ]
 
 
 def _drop_empty(attributes: Mapping[str, str]) -> dict[str, str]:

@@ -15,6 +15,7 @@ from spanhouse_query.metrics.queries.series_selection import series_condition
 from spanhouse_query.store_access.reader import Meta
 
 _MAX_EXAMPLES = 10
+_VALUE = "if(mapContains(attributes, {key:String}), attributes[{key:String}], NULL)"
 
 
 class AttributesParameters(RangeParameters):
@@ -63,24 +64,14 @@ class MetricAttributeValuesAnswer(BaseModel):
     meta: Meta
 
 
-def _pairs_sql(table: str, condition: str, scope: str) -> str:
-    """Return an SQL WITH clause that lists the attributes of metric series.
+def _found_sql(table: str, condition: str) -> str:
+    """Return an SQL WITH clause with the table `found` of metric series.
 
-    Its table `pairs` has the series, scope, key and value of each attribute. condition: an SQL condition on the series,
-    which is empty or begins with AND. scope: point, resource or any.
+    condition: an SQL condition on the series, which is empty or begins with AND.
     """
-    point = """SELECT series, 'point' AS scope, pair.1 AS key, pair.2 AS value
-    FROM found
-    ARRAY JOIN attributes::Array(Tuple(String, String)) AS pair"""
-    resource = """SELECT series, 'resource' AS scope, pair.1 AS key, pair.2 AS value
-    FROM found
-    ANY LEFT JOIN (SELECT id, attributes AS sender FROM resources WHERE tenant = {tenant:String}) AS r
-    ON r.id = found.resource_id
-    ARRAY JOIN sender::Array(Tuple(String, String)) AS pair"""
-    queries = {"point": [point], "resource": [resource], "any": [point, resource]}[scope]
     return f"""WITH found AS
 (
-    SELECT series, attributes, resource_id
+    SELECT attributes, resource_id
     FROM {table}
     WHERE tenant = {{tenant:String}}
         AND last_seen >= fromUnixTimestamp64Milli({{from:Int64}}, 'UTC')
@@ -88,18 +79,31 @@ def _pairs_sql(table: str, condition: str, scope: str) -> str:
         AND ({{metric:String}} = '' OR metric = {{metric:String}})
         AND ({{service:String}} = '' OR service = {{service:String}}){condition}
     LIMIT 1 BY metric, series
-),
-pairs AS ({" UNION ALL ".join(queries)})"""
+)"""
 
 
 def attributes_sql(table: str, condition: str) -> str:
     """Return an SQL query for all attributes of the metric series that satisfy a condition."""
     return f"""
-{_pairs_sql(table, condition, "any")}
+{_found_sql(table, condition)},
+owners AS
+(
+    SELECT 'point' AS scope, attributes, 1::UInt64 AS series_count FROM found
+    UNION ALL
+    SELECT 'resource' AS scope, attributes, series_count
+    FROM (SELECT id, attributes FROM resources WHERE tenant = {{tenant:String}} LIMIT 1 BY id) AS r
+    INNER JOIN (SELECT resource_id AS id, count() AS series_count FROM found GROUP BY id) AS counts USING id
+)
 SELECT scope, key, sum(n) AS series_total, count() AS values_total,
     arraySlice(arraySort(x -> (-x.1, x.2), groupArray((n::Int64, value))), 1, {_MAX_EXAMPLES}).2 AS shown,
     count() OVER () AS total
-FROM (SELECT scope, key, value, count() AS n FROM pairs GROUP BY scope, key, value)
+FROM
+(
+    SELECT scope, pair.1 AS key, pair.2 AS value, sum(series_count) AS n
+    FROM owners
+    ARRAY JOIN attributes::Array(Tuple(String, String)) AS pair
+    GROUP BY scope, key, value
+)
 GROUP BY scope, key
 ORDER BY series_total DESC, key, scope
 LIMIT {{limit:UInt32}}
@@ -111,10 +115,15 @@ def values_sql(table: str, condition: str, scope: str) -> str:
 
     If a data point and its resource both have the attribute, the value of the data point is used.
     """
+    own_value = "NULL::Nullable(String)" if scope == "resource" else _VALUE
+    resource_condition = "false" if scope == "point" else "tenant = {tenant:String}"
     return f"""
-{_pairs_sql(table, condition, scope)}
-SELECT value, count() AS n, count() OVER () AS total, sum(n) OVER () AS series_total
-FROM (SELECT series, argMin(value, scope) AS value FROM pairs WHERE key = {{key:String}} GROUP BY series)
+{_found_sql(table, condition)}
+SELECT ifNull(own_value, resource_value) AS value, sum(series_count) AS n, count() OVER () AS total,
+    sum(n) OVER () AS series_total
+FROM (SELECT resource_id AS id, {own_value} AS own_value, count() AS series_count FROM found GROUP BY ALL) AS counts
+ANY LEFT JOIN (SELECT id, {_VALUE} AS resource_value FROM resources WHERE {resource_condition}) AS r USING id
+WHERE value IS NOT NULL
 GROUP BY value
 ORDER BY n DESC, value
 LIMIT {{limit:UInt32}}

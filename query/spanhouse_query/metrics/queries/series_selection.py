@@ -100,9 +100,14 @@ def series_sql(condition: str, grouping: Grouping, table: str = "metric_series")
 
     condition: an additional SQL condition, which is empty or begins with AND. table: see `series_table`.
     """
-    sender = """
-    ANY LEFT JOIN (SELECT id, attributes AS sender FROM resources WHERE tenant = {tenant:String}) AS r
-    ON r.id = s.resource_id"""
+    keys = ", ".join(f"{{{name}:String}}" for name in grouping.parameters)
+    # The join copies these attributes for each series.
+    sender = f"""
+    ANY LEFT JOIN
+    (
+        SELECT id, mapFilter((key, _) -> key IN ({keys}), attributes) AS sender
+        FROM resources WHERE tenant = {{tenant:String}}
+    ) AS r ON r.id = s.resource_id"""
     return f"""SELECT s.series AS series, {grouping.sql} AS keys, cumulative, monotonic, signature
     FROM
     (

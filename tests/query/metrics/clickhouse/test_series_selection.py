@@ -362,6 +362,17 @@ def test_window_can_begin_before_1970_and_end_after_2106(service, tenant):
 
 
 @pytest.mark.slow
+def test_series_share_the_attributes_of_their_resource(service, tenant, monkeypatch):
+    feed(service, tenant, {"web": [gauge("g", *(number(1, {"n": str(n)}, at=at(0)) for n in range(4)))]})
+    monkeypatch.setattr(series_metadata, "_BATCH_SIZE", 3)
+    rows = service.store.rows("SELECT series FROM metric_series WHERE tenant = {t:String}", {"t": tenant})
+    reader = Reader(service.store, tenant, at(0))
+    first, *others = anyio.run(series_metadata.read_stored_series, reader, [row["series"] for row in rows])
+    assert first.resource == {"service.name": "web"}
+    assert [series.resource is first.resource for series in others] == [True] * 3
+
+
+@pytest.mark.slow
 def test_query_keeps_series_that_are_evicted_from_cache(service, tenant, monkeypatch):
     """Between two reads of a query, another query can replace everything in the cache."""
     feed(service, tenant, {"web": [gauge("g", *(number(1, {"n": str(n)}, at=at(0)) for n in range(4)))]})
