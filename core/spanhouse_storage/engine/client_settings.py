@@ -133,7 +133,7 @@ HINTS = frozenset(
         *("load_marks_asynchronously", "merge_tree_use_prefixes_deserialization_thread_pool"),
         *("enable_multiple_prewhere_read_steps", "optimize_functions_to_subcolumns", "grace_hash_join_initial_buckets"),
         *("query_plan_merge_expressions", "optimize_and_compare_chain", "optimize_on_insert"),
-        "exclude_materialize_skip_indexes_on_insert",
+        *("exclude_materialize_skip_indexes_on_insert", "query_plan_filter_push_down"),
     }
 )
 

@@ -16,7 +16,7 @@ from spanhouse_query.metrics.identity.learning import read_identities
 from spanhouse_query.metrics.identity.services import service_label
 from spanhouse_query.metrics.queries.metric_lookup import QueriedMetric
 from spanhouse_query.metrics.queries.parameters import MetricParameters
-from spanhouse_query.metrics.queries.plan import INCREASES, Plan, quantile_of
+from spanhouse_query.metrics.queries.plan import INCREASES, Plan, make_plan, quantile_of
 from spanhouse_query.metrics.queries.responses import MetricInfo, metric_info
 from spanhouse_query.metrics.series.metric import Metric
 from spanhouse_query.metrics.series.prometheus_names import label_name, prometheus_name
@@ -31,6 +31,13 @@ SELECT DISTINCT arrayJoin(mapKeys(attributes)) AS key FROM resources
 WHERE tenant = {tenant:String} AND id IN (SELECT resource_id FROM own)
     AND key NOT IN (SELECT arrayJoin(mapKeys(attributes)) FROM own)
 """
+_LACKS_BOUNDS = """
+SELECT count() > 0 AND NOT max(arrayExists(bound -> isFinite(bound), bounds)) AS result FROM metric_histograms
+WHERE tenant = {tenant:String} AND metric = {metric:String} AND NOT bitTest(flags, 0) AND toStartOfHour(ts) >= (
+    SELECT toStartOfHour(max(least(last_point, last_seen)) - INTERVAL 1 HOUR) FROM metric_series
+    WHERE tenant = {tenant:String} AND metric = {metric:String}
+)
+"""
 
 
 class MetricPromqlAnswer(BaseModel):
@@ -42,6 +49,9 @@ class MetricPromqlAnswer(BaseModel):
 
 async def metrics_promql(context: RequestContext, parameters: MetricParameters) -> MetricPromqlAnswer:
     metric, plan = await parameters.resolve(context)
+    if metric.type == "histogram" and parameters.aggregation is None:
+        (row,) = await context.reader.rows(_LACKS_BOUNDS, metric=metric.name)
+        plan = make_plan(metric, "avg", None) if row["result"] else plan
     names = await _LabelNames.read(context.reader, metric)
     matchers = list(_matchers(names, parse(parameters.q, SERIES))) if parameters.q and parameters.q.strip() else []
     labels = [names.of(key, "group_by") for key in parameters.group_by.keys]

@@ -11,9 +11,10 @@ from spanhouse_runtime.units import MILLISECOND_NS
 from spanhouse_query.http_api.problems import query_too_large
 from spanhouse_query.metrics.clickhouse import StoredMetrics
 from spanhouse_query.metrics.queries.histograms import Distribution, Estimate
-from spanhouse_query.metrics.queries.increments import IncrementReader, Increments
+from spanhouse_query.metrics.queries.increments import IncrementReader
 from spanhouse_query.metrics.queries.metric_lookup import QueriedMetric
 from spanhouse_query.metrics.queries.plan import INCREASES, Plan, quantile_of
+from spanhouse_query.metrics.queries.rates import read_rates
 from spanhouse_query.metrics.queries.series_selection import group_labels
 from spanhouse_query.metrics.series import Grouping, Labels, Matrix, Selection, Steps, WindowQuery
 from spanhouse_query.metrics.series.aggregation import aggregate, aggregate_rows, group_series
@@ -30,6 +31,7 @@ class QueryResult:
 
     truncated: whether groups are missing because of the limit. low, high: bounds of each value, if the values are
     estimates. previous: values of an earlier time range, for the same groups.
+    lacks_bounds: whether percentiles leave out measurements, because their histograms have no bounds.
     """
 
     values: Matrix
@@ -37,6 +39,7 @@ class QueryResult:
     low: Matrix | None = None
     high: Matrix | None = None
     previous: Matrix | None = None
+    lacks_bounds: bool = False
 
     def compare(self, earlier: QueryResult) -> QueryResult:
         """Add the values of an earlier time range, with the groups that only this range has."""
@@ -86,7 +89,7 @@ class MetricQuery:
                 return result
             averages = await to_thread.run_sync(moving_average, result.values.nan_filled, self.averaged_steps)
         averages = averages[:, -steps.count :]
-        return QueryResult(Matrix(result.values.labels, averages, ~np.isnan(averages)), result.truncated)
+        return replace(result, values=Matrix(result.values.labels, averages, ~np.isnan(averages)), low=None, high=None)
 
     async def _evaluate(self, steps: Steps) -> QueryResult:
         plan = self.plan
@@ -105,9 +108,9 @@ class MetricQuery:
     async def _add_up(self, steps: Steps) -> Matrix:
         """Add up the increments of counters, or the measurements in histograms and summaries, by group of series."""
         labels, group = self._groups
-        increments = await self._reader(steps).read(self.selection.series, group, len(labels))
         if self.plan.over_time is not None or self.plan.aggregation not in ("sum", "avg"):
-            return self._increases(labels, increments, steps)
+            return await self._increases(labels, group, steps)
+        increments = await self._reader(steps).read(self.selection.series, group, len(labels))
         total, present = increments.values["total"], increments.present
         if self.plan.aggregation == "avg":
             count = increments.values["amount"]
@@ -142,7 +145,10 @@ class MetricQuery:
                 for matrix, number in zip((value, low, high), self._measurement(distribution) or (), strict=False):
                     if number is not None:
                         matrix.values[place], matrix.present[place] = number, True
-            return QueryResult(value, len(order) > self.limit, low, high)
+            lacks_bounds = self.plan.quantile is not None and not all(
+                bucket.has_bound for own_buckets in buckets.values() for bucket in own_buckets
+            )
+            return QueryResult(value, len(order) > self.limit, low, high, lacks_bounds=lacks_bounds)
 
         return await to_thread.run_sync(estimate)
 
@@ -155,8 +161,7 @@ class MetricQuery:
         """Compute one value for each series and time window, and aggregate these values by group."""
         if over_time in INCREASES:
             series = self.selection.series
-            increments = await self._reader(steps).read(series, np.arange(len(series)), len(series))
-            matrix = self._increases([s.labels for s in series], increments, steps)
+            matrix = await self._increases([s.labels for s in series], np.arange(len(series)), steps)
         elif over_time == "last":
             matrix = await self._apply_at_ends("instant", steps)
         elif (quantile := quantile_of(over_time)) is not None:
@@ -194,16 +199,13 @@ class MetricQuery:
     def _reader(self, steps: Steps) -> IncrementReader:
         return IncrementReader(self.reader, self.metric, steps, self.staleness)
 
-    def _increases(self, labels: Sequence[Labels], increments: Increments, steps: Steps) -> Matrix:
-        """Return increments, divided by the length of the time windows in seconds if the query asks for rates.
-
-        The current window only counts up to now, and future windows have their full length.
-        """
-        amount = increments.values["amount"]
+    async def _increases(self, labels: Sequence[Labels], group: Integers, steps: Steps) -> Matrix:
+        """Return the increments of each group of series, or their rates if the query asks for these."""
+        reader, series = self._reader(steps), self.selection.series
         if "rate" in (self.plan.aggregation, self.plan.over_time):
-            lengths = steps.step + np.minimum(self.reader.now // MILLISECOND_NS - steps.instants, 0)
-            amount = amount / (np.where(lengths > 0, lengths, steps.step) / 1000)
-        return Matrix(labels, amount, increments.present)
+            return Matrix(labels, *await read_rates(reader, series, group, len(labels)))
+        increments = await reader.read(series, group, len(labels))
+        return Matrix(labels, increments.values["amount"], increments.present)
 
     def _sort_groups(self, labels: Sequence[Labels], sizes: Floats) -> NDArray[np.intp]:
         """Return the order of groups by descending size. Groups of equal size are sorted by their attributes."""

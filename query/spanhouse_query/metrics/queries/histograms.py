@@ -1,15 +1,19 @@
 """Merging of histograms, and estimates of their percentiles.
 
 OpenTelemetry has histograms with explicit bounds and exponential ones. For each kind, a function adds up histograms
-with different buckets. It never divides a bucket, but uses coarser ones that fit all inputs, so the counts stay exact.
+with different buckets. It never divides a bucket, so the counts stay exact.
 
 A `Distribution` estimates a percentile from the merged buckets: it finds the bucket with that rank, and interpolates.
 With 10 measurements in (0, 100] and 10 in (100, 200], p75 is estimated as 150, and is certainly between 100 and 200.
+
+Buckets of different explicit bounds overlap. With 10 measurements in (0, 100] and 10 in (50, 150], the pieces (0, 50],
+(50, 100] and (100, 150] have an estimated 5, 10 and 5. So p75 is 100, and is certainly between 50 and 150.
 """
 
 import math
 import sys
-from collections import Counter
+from bisect import bisect_left, bisect_right
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import accumulate, pairwise
@@ -28,7 +32,11 @@ class Bucket:
 
     low: float
     high: float
-    count: int
+    count: float
+
+    @property
+    def has_bound(self) -> bool:
+        return self.low > -inf or self.high < inf
 
 
 class ExponentialCounts(NamedTuple):
@@ -55,7 +63,7 @@ class Estimate(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Distribution:
-    """The distribution of measurements, as non-empty histogram buckets in ascending order.
+    """The distribution of measurements, as non-empty histogram buckets in ascending order, which may overlap.
 
     smallest, largest: the extremes of all measurements, infinite if unknown. geometric: whether the bounds of buckets
     grow by a factor. Values in a bucket are then interpolated by their logarithm.
@@ -67,26 +75,21 @@ class Distribution:
     geometric: bool = False
 
     def quantile(self, q: float) -> Estimate | None:
-        """Estimate a quantile of the measurements in a histogram, or return None without measurements.
-
-        q: the quantile from 0 to 1. Measurements are evenly distributed in their bucket. A bucket without a lower bound
-        begins at the smallest measurement, or at 0 if its upper bound is positive. A bucket without an upper bound ends
-        at the largest measurement. If one end remains unknown, the result is the other end.
-        """
-        if not self.buckets:
+        """Estimate a quantile from 0 to 1 of the measurements, or return None if no bucket with a bound has any."""
+        bounded = [bucket for bucket in self.buckets if bucket.has_bound]
+        if not bounded:
             return None
-        bucket, fraction = self._locate(q)
-        low = _finite(max(bucket.low, self.smallest))
-        high = _finite(min(bucket.high, self.largest))
-        if high is None:
-            value = math.nan if low is None else low
-        elif low is not None:
-            value = self._interpolate(low, high, fraction)
-        elif high > 0:
-            value = self._interpolate(0.0, high, fraction)
+        if q == 1 and math.isfinite(self.largest):
+            return _exact(self.largest)
+        if any(lower.high > upper.low for lower, upper in pairwise(self.buckets)):
+            low = _locate(self.buckets, q)[0].low
+            high = _locate(sorted(self.buckets, key=lambda bucket: bucket.high), q)[0].high
+            piece, fraction = _locate(_separate([self._extent(bucket) for bucket in bounded]), q)
         else:
-            value = high
-        return Estimate(value, low, high)
+            bucket, fraction = _locate(self.buckets, q)
+            low, high, piece = bucket.low, bucket.high, self._extent(bucket)
+        value = self._interpolate(piece.low, piece.high, fraction)
+        return Estimate(value, _finite(max(low, self.smallest)), _finite(min(high, self.largest)))
 
     @property
     def minimum(self) -> Estimate | None:
@@ -102,18 +105,20 @@ class Distribution:
             return _exact(self.largest)
         return self.quantile(1)
 
-    def _locate(self, q: float) -> tuple[Bucket, float]:
-        """Return the bucket that contains a quantile, and the fraction of its measurements below the quantile."""
-        rank = q * sum(bucket.count for bucket in self.buckets)
-        cumulative = 0
-        for bucket in self.buckets:
-            cumulative += bucket.count
-            if cumulative >= rank:
-                break
-        fraction = 1 - (cumulative - rank) / bucket.count
-        return bucket, min(1.0, max(0.0, fraction))
+    def _extent(self, bucket: Bucket) -> Bucket:
+        """Return the finite part of a bucket over which its measurements are assumed to be spread.
+
+        The first bucket begins at the smallest measurement, or at 0 if its bound is positive. Measurements above the
+        last bound count as the least that they can be, as in Prometheus, because the largest may be a rare outlier.
+        """
+        low, high = max(bucket.low, self.smallest), min(bucket.high, self.largest)
+        if low == -inf:
+            low = min(0.0, high)
+        return Bucket(low, low if bucket.high == inf else max(low, high), bucket.count)
 
     def _interpolate(self, low: float, high: float, fraction: float) -> float:
+        if low == high:
+            return low
         includes_zero = low == 0 or high == 0 or (low < 0) != (high < 0)
         if not self.geometric or includes_zero:  # zero has no logarithm
             return low * (1 - fraction) + high * fraction
@@ -121,16 +126,48 @@ class Distribution:
         return math.copysign(_power_of_two(exponent), low)
 
 
-def merge_explicit(parts: Iterable[tuple[Sequence[float], Sequence[int]]]) -> list[Bucket]:
-    """Add up histograms with explicit bucket bounds.
+def _locate(buckets: Sequence[Bucket], q: float) -> tuple[Bucket, float]:
+    """Return the bucket that contains a quantile, and the fraction of its measurements below the quantile."""
+    rank = q * sum(bucket.count for bucket in buckets)
+    cumulative = 0.0
+    for bucket in buckets:
+        cumulative += bucket.count
+        if cumulative >= rank:
+            break
+    fraction = 1 - (cumulative - rank) / bucket.count
+    return bucket, min(1.0, max(0.0, fraction))
 
-    The result has only the bounds that all histograms share, so that its counts are exact. Without shared bounds, it is
-    a single bucket without bounds. parts: the bounds of each histogram, and its counts between consecutive bounds and
-    beyond the last bound. Negative counts subtract earlier measurements.
+
+def _separate(buckets: Sequence[Bucket]) -> list[Bucket]:
+    """Cut finite buckets at the bounds of all others, and return the pieces that have measurements, in order."""
+    bounds = sorted({bound for bucket in buckets for bound in (bucket.low, bucket.high)})
+    counts: defaultdict[tuple[float, float], float] = defaultdict(float)
+    for bucket in buckets:
+        if bucket.low == bucket.high:
+            counts[bucket.low, bucket.high] += bucket.count
+        for low, high in pairwise(bounds[bisect_left(bounds, bucket.low) : bisect_right(bounds, bucket.high)]):
+            counts[low, high] += bucket.count * ((high - low) / (bucket.high - bucket.low))
+    return sorted(Bucket(low, high, count) for (low, high), count in counts.items() if count)
+
+
+def merge_explicit(parts: Iterable[tuple[Sequence[float], Sequence[int]]]) -> list[Bucket]:
+    """Add up histograms with explicit bucket bounds. The result is in ascending order, and its buckets may overlap.
+
+    parts: the bounds of each histogram, and its counts between consecutive bounds and beyond the last bound. Negative
+    counts subtract earlier measurements.
     """
     nonempty = [(bounds, counts) for bounds, counts in parts if any(counts)]
-    if not nonempty:
-        return []
+    totals: Counter[tuple[float, float]] = Counter()
+    for bounds, counts in nonempty:
+        for ends, count in zip(pairwise([-inf, *bounds, inf]), counts, strict=True):
+            totals[ends] += count
+    if min(totals.values(), default=0) < 0:
+        return _merge_at_shared_bounds(nonempty)
+    return [Bucket(low, high, count) for (low, high), count in sorted(totals.items()) if count]
+
+
+def _merge_at_shared_bounds(nonempty: Sequence[tuple[Sequence[float], Sequence[int]]]) -> list[Bucket]:
+    """Add up histograms between the bounds that all have, as is necessary if those of a cumulative series change."""
     shared_bounds = set.intersection(*(set(bounds) for bounds, _ in nonempty))
     # Each histogram knows how many measurements it has up to a shared bound, so these numbers can be added.
     count_up_to = Counter({-inf: 0})

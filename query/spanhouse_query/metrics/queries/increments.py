@@ -40,7 +40,7 @@ from spanhouse_query.metrics.series.metric import POINT_TABLES
 from spanhouse_query.store_access.reader import Reader
 
 # Memory that ClickHouse needs for a data point, relative to a PromQL query.
-_COST_OF_NUMBERS, _COST_OF_BUCKETS = 2, 4
+COST_OF_NUMBERS, _COST_OF_BUCKETS = 2, 4
 
 _PREVIOUS, _POINT, _NEXT = (
     CounterPoint(f"{place}at", f"{place}start", f"{place}amount") for place in ("previous_", "", "next_")
@@ -53,7 +53,7 @@ _AMOUNTS = {
     "metric_summaries": "toFloat64(count) AS amount, sum AS total, NULL AS min, NULL AS max",
 }
 # Whether a point adds its whole amount, and whether it is known what it adds.
-_RULES = f"""
+RULES = f"""
     series IN {{deltas:Array(UInt64)}} AS is_delta,
     at != previous_at AND (is_delta OR if(
         previous_at = 0,
@@ -61,14 +61,15 @@ _RULES = f"""
         {is_reset_sql(_POINT, _PREVIOUS, is_monotonic="{monotonic:Bool}")}
     )) AS is_whole,
     at = previous_at AND amount = previous_amount AS is_duplicate,
-    at > {{from:Int64}} AND NOT is_duplicate AND (previous_at > 0 OR is_whole) AS is_known"""
-_GROUP = "transform(series, {ids:Array(UInt64)}, {groups:Array(UInt32)}, 0)::UInt32"
+    NOT is_duplicate AND (previous_at > 0 OR is_whole) AS has_increment,
+    at > {{from:Int64}} AND has_increment AS is_known"""
+GROUP = "transform(series, {ids:Array(UInt64)}, {groups:Array(UInt32)}, 0)::UInt32"
 _WINDOW = "intDiv({at} - {{from:Int64}} - 1, {{step:Int64}})"
 
 _COMMA = ",\n    "
 
 _COLUMNS = [
-    Column("group", _GROUP, "<u4"),
+    Column("group", GROUP, "<u4"),
     Column("window", _WINDOW.format(at="at"), "<i8"),
     Column("amount", "sum(increment)", "<f8"),
 ]
@@ -114,16 +115,10 @@ def increments_sql(points: PointRange, *, has_variants: bool) -> str:
     has_variants: whether some series have several ids. The parameter `owners` then has the first one for each id.
     """
     is_sum = points.table == "metric_numbers"
-    increment = "amount - if(is_whole, 0, previous_amount)"
-    amounts, neighbours = _AMOUNTS[points.table], ["at", "start", "amount"]
-    if not is_sum:
-        neighbours.append("total")
-    elif points.tier_slices:
-        # What a rollup has added between its points would count again for each variant.
-        added = "if(series IN {variants:Array(UInt64)}, NULL, added)" if has_variants else "added"
-        amounts, increment = f"{amounts}, added", f"ifNull({added}, {increment})"
+    amounts, increment = amount_sql(points, has_variants=has_variants)
+    neighbours = ["at", "start", "amount", *([] if is_sum else ["total"])]
     return f"""
-WITH{_RULES},
+WITH{RULES},
     {increment} AS increment
 SELECT
     {_COMMA.join(column.selected for column in (_COLUMNS if is_sum else _OBSERVATION_COLUMNS))}
@@ -131,13 +126,23 @@ FROM
 (
     SELECT
     *,
-    {_neighbours("previous", "lagInFrame", neighbours)}
-    FROM ({_points_sql(points, amounts, has_variants)})
+    {neighbours_sql("previous", "lagInFrame", neighbours)}
+    FROM ({points_sql(points, amounts, has_variants)})
     WINDOW neighbours AS (PARTITION BY series ORDER BY at, amount ROWS BETWEEN 1 PRECEDING AND CURRENT ROW)
 )
 WHERE is_known
 GROUP BY _group, _window
 """
+
+
+def amount_sql(points: PointRange, *, has_variants: bool) -> tuple[str, str]:
+    """Return SQL for the columns with the values of a data point, and for its increment."""
+    amounts, increment = _AMOUNTS[points.table], "amount - if(is_whole, 0, previous_amount)"
+    if points.table != "metric_numbers" or not points.tier_slices:
+        return amounts, increment
+    # What a rollup has added between its points would count again for each variant.
+    added = "if(series IN {variants:Array(UInt64)}, NULL, added)" if has_variants else "added"
+    return f"{amounts}, added", f"ifNull({added}, {increment})"
 
 
 def buckets_sql(points: PointRange, *, has_variants: bool) -> str:
@@ -149,19 +154,19 @@ def buckets_sql(points: PointRange, *, has_variants: bool) -> str:
     columns, layout, sums = _BUCKETS[points.table]
     neighbours = ["at", "start", "amount"]
     return f"""
-WITH{_RULES},
+WITH{RULES},
     next_at > {{from:Int64}} AND NOT is_delta AND NOT ({is_reset_sql(_NEXT, _POINT)}) AS next_differs,
     {_WINDOW.format(at="at")} AS own_window,
     {_WINDOW.format(at="next_at")} AS next_window,
     is_known AND next_differs AND next_window = own_window AS is_continued
-SELECT {_GROUP} AS grp, entry.1 AS window, {layout} AS layout, {sums} AS sums
+SELECT {GROUP} AS grp, entry.1 AS window, {layout} AS layout, {sums} AS sums
 FROM
 (
     SELECT
     *,
-    {_neighbours("previous", "lagInFrame", neighbours)},
-    {_neighbours("next", "leadInFrame", neighbours)}
-    FROM ({_points_sql(points, f"toFloat64(count) AS amount, {columns}", has_variants)} LIMIT 1 BY series, at)
+    {neighbours_sql("previous", "lagInFrame", neighbours)},
+    {neighbours_sql("next", "leadInFrame", neighbours)}
+    FROM ({points_sql(points, f"toFloat64(count) AS amount, {columns}", has_variants)} LIMIT 1 BY series, at)
     WINDOW neighbours AS (PARTITION BY series ORDER BY at ROWS BETWEEN 1 PRECEDING AND 1 FOLLOWING)
 )
 ARRAY JOIN arrayFilter(
@@ -175,7 +180,7 @@ GROUP BY grp, window, layout
 """
 
 
-def _points_sql(points: PointRange, columns: str, has_variants: bool) -> str:
+def points_sql(points: PointRange, columns: str, has_variants: bool) -> str:
     sql = f"""
         SELECT series, toUnixTimestamp64Milli(ts) AS at, toUnixTimestamp64Milli(started) AS start, {columns}
         FROM {points.source}
@@ -184,7 +189,7 @@ def _points_sql(points: PointRange, columns: str, has_variants: bool) -> str:
     return f"SELECT * REPLACE ({owner} AS series) FROM ({sql})" if has_variants else sql
 
 
-def _neighbours(place: str, function: str, names: Sequence[str]) -> str:
+def neighbours_sql(place: str, function: str, names: Sequence[str]) -> str:
     return _COMMA.join(f"{function}({name}) OVER neighbours AS {place}_{name}" for name in names)
 
 
@@ -205,13 +210,14 @@ class IncrementReader:
     """A reader for the increments of one metric.
 
     steps: the ends of the time windows, each of which is a step long. lookback: how far before the windows a previous
-    data point may be, in milliseconds.
+    data point may be, in milliseconds. lookahead: how far to read after them.
     """
 
     reader: Reader
     metric: QueriedMetric
     steps: Steps
     lookback: int
+    lookahead: int = 0
 
     async def read(self, series: Sequence[Series], group: Integers, groups: int) -> Increments:
         """Return the increments of some series, added up by group.
@@ -223,7 +229,7 @@ class IncrementReader:
         columns = _COLUMNS if self.metric.type == "sum" else _OBSERVATION_COLUMNS
         grids = {column.name: np.full(shape, _OPERATIONS[column.name][1]) for column in columns[2:]}
         present = np.zeros(shape, np.bool_)
-        for points, parameters in await self._divide(series, group, _COST_OF_NUMBERS):
+        for points, parameters in await self.divide(series, group, COST_OF_NUMBERS):
             sql = increments_sql(points, has_variants="owners" in parameters)
             answer = await self.reader.raw(sql, output="RowBinary", settings={}, **parameters)
             rows = decode_rows(self.reader, answer, columns, Budget())
@@ -236,31 +242,33 @@ class IncrementReader:
     async def read_buckets(self, series: Sequence[Series], group: Integers) -> Mapping[tuple[int, int], list[Bucket]]:
         """Return the buckets of histograms that have measurements, by group and number of the time window."""
         parts: dict[tuple[int, int], list[tuple[Any, Any]]] = defaultdict(list)
-        for points, parameters in await self._divide(series, group, _COST_OF_BUCKETS):
+        for points, parameters in await self.divide(series, group, _COST_OF_BUCKETS):
             for row in await self.reader.rows(buckets_sql(points, has_variants="owners" in parameters), parameters):
                 parts[row["grp"], row["window"]].append((row["layout"], row["sums"]))
         merge = merge_explicit if self.metric.type == "histogram" else _merge_exponential
         return await to_thread.run_sync(lambda: {place: merge(own) for place, own in parts.items()})
 
-    async def _divide(
+    async def divide(
         self, series: Sequence[Series], group: Integers, cost: int
     ) -> list[tuple[PointRange, dict[str, Any]]]:
         """Divide the data points into parts that one database query can read, each with the query's parameters."""
         step = self.steps.step
         start = self.steps.start - step
-        after = max(1, start - self.lookback) - 1
+        after, until = max(1, start - self.lookback) - 1, self.steps.last + self.lookahead
         has_tiers = self.metric.type != "summary"
         slices = await split_by_tier(self.reader, self.steps, step) if has_tiers else []
         rows = points_per_series(self.steps.last - start)
         if slices or (has_tiers and lacks_points(self.reader, after)):
             slices = slices or [TierSlice(None, start, self.steps.last)]
             slices = [*replace_deleted(self.reader, [TierSlice(None, after, start)]), *slices]
+            if self.lookahead:
+                slices = replace_deleted(self.reader, [*slices, TierSlice(None, self.steps.last, until)])
             record_tiers(self.reader, slices)
             rows = 2 * sum(part.rows_per_series for part in slices)  # rollups keep two points for each of their windows
         parts = []
         for batch in split_into_batches(list(zip(series, group.tolist(), strict=True)), cost * rows):
             ids = [series_id for s, _ in batch for series_id in s.ids]
-            points = PointRange(POINT_TABLES[self.metric.type], [self.metric.name], ids, after, self.steps.last, slices)
+            points = PointRange(POINT_TABLES[self.metric.type], [self.metric.name], ids, after, until, slices)
             parameters = {
                 **points.parameters,
                 "groups": [number for s, number in batch for _ in s.ids],

@@ -89,7 +89,7 @@ async def find_metric(
             temporalities=row["temporalities"],
             description=row["shown_description"],
         ).read_as(type_)
-        for row in await reader.rows(_METRICS_OF_NAME, metric=name)
+        for row in await reader.cached_rows(["metric_series"], _METRICS_OF_NAME, metric=name)
     ]
     if not metrics:
         names = [row["metric"] for row in await reader.rows(_NAMES, limit=_MAX_NAMES)]

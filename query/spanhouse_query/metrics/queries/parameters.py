@@ -1,6 +1,7 @@
 """Request parameters that all metric queries have in common."""
 
 import math
+from dataclasses import replace
 from typing import Annotated, Any, Literal
 
 from pydantic import BeforeValidator, Field, WithJsonSchema, model_validator
@@ -80,7 +81,7 @@ class MetricParameters(Parameters):
     ) = Field(
         None,
         description=f"How the series of a group are combined: {', '.join(AGGREGATIONS)} (p95, p99.9). Default: avg for "
-        "gauges, rate for monotonic sums, sum for other sums, p95 for histograms, avg for summaries.",
+        "gauges, rate for monotonic sums, sum for other sums, p95 for histograms with bounds, otherwise avg.",
     )
     over_time: (
         Annotated[
@@ -167,6 +168,19 @@ class SeriesParameters(MetricParameters, RangeParameters):
         names = self.group_by.names
         return MetricQuery(context.reader, metric, selection, names, plan, staleness, self.limit, averaged_steps)
 
+    async def run(self, query: MetricQuery, steps: Steps) -> tuple[MetricQuery, QueryResult]:
+        """Evaluate a query. If the default percentile leaves a group without any value, evaluate the mean instead."""
+        result = await query.evaluate(steps)
+        if result.lacks_bounds and self.aggregation is None and not result.values.present.any(axis=1).all():
+            query = replace(query, plan=make_plan(query.metric, "avg", None))
+            return query, await query.evaluate(steps)
+        if result.lacks_bounds:
+            query.reader.warn(
+                f"Percentiles leave out the observations of {query.metric.name} that were sent without bucket bounds. "
+                "Use the aggregation avg, or let the sender record buckets."
+            )
+        return query, result
+
 
 class PointsParameters(SeriesParameters):
     """A metric query with steps."""
@@ -242,8 +256,7 @@ class ComparedParameters(SeriesParameters):
     ) -> tuple[MetricQuery, QueryResult]:
         """Evaluate the metric query, and compare the result with that of an earlier time if the request asks for it."""
         earlier_steps = steps.offset((self.compare or 0) // MILLISECOND_NS)
-        query = await self.query(context, earlier_steps, averaged_steps)
-        result = await query.evaluate(steps)
+        query, result = await self.run(await self.query(context, earlier_steps, averaged_steps), steps)
         return query, result.compare(await query.evaluate(earlier_steps)) if self.compare else result
 
     def readable_range(self, reader: Reader) -> TimeRange:

@@ -93,7 +93,7 @@ async def metrics_trend(context: RequestContext, parameters: TrendParameters) ->
     steps = window_ends(effective, step)
     forecast_steps = _forecast_steps(parameters.horizon, step, steps.count)
     query = await parameters.query(context, steps, parameters.count_averaged_steps(step))
-    result = await query.evaluate(steps)
+    query, result = await parameters.run(query, steps)
     # The current step is incomplete and would bend the line.
     complete = max(1, int(np.count_nonzero(steps.instants <= context.reader.now // MILLISECOND_NS)))
     values = result.values.select_steps(slice(complete))

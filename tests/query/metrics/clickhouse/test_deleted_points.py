@@ -92,7 +92,10 @@ def both(service):
 @pytest.mark.parametrize("start", [START, BOUNDARY - 1800], ids=["before", "across"])
 @pytest.mark.parametrize(
     ("metric", "aggregation"),
-    [("level", "avg"), ("level", "last"), ("jobs", "rate"), ("deltas", "increase"), ("wait", "count"), ("wait", "p50")],
+    [
+        *(("level", "avg"), ("level", "last"), ("jobs", "rate"), ("deltas", "increase"), ("deltas", "rate")),
+        *(("wait", "count"), ("wait", "rate"), ("wait", "p50")),
+    ],
 )
 def test_charts_have_the_same_values_in_steps_of_five_minutes(both, metric, aggregation, start):
     full, short = both

@@ -185,14 +185,14 @@ def test_aggregations_of_groups(service, tenant):
         return numbers(service.get("/api/v1/metrics/query", {**RANGE, **parameters}, tenant=tenant))
 
     assert query(aggregation="increase") == query(aggregation="sum") == {(): 210}
-    assert query(aggregation="rate") == {(): pytest.approx(210 / 360)}
+    assert query(aggregation="rate") == {(): pytest.approx(175 / 360)}  # half of the first 70 was before the range
     assert query(aggregation="increase", group_by="host") == {("b",): 120, ("a",): 90}
     assert list(query(aggregation="increase", group_by="host")) == [("b",), ("a",)]
     assert query(aggregation="avg") == {(): 70}
     assert query(aggregation="max", group_by="path") == {("/",): 120, ("/x",): 60}
     assert query(aggregation="count", group_by="path") == {("/",): 2, ("/x",): 1}
     assert query(aggregation="p50") == {(): 60}
-    assert query(aggregation="max", over_time="rate") == {(): pytest.approx(120 / 360)}
+    assert query(aggregation="max", over_time="rate") == {(): pytest.approx(100 / 360)}
     assert query(aggregation="max", over_time="max") == {(): 120}
     assert query(aggregation="last", group_by="host", q='path = "/"') == {("b",): 120, ("a",): 30}
 

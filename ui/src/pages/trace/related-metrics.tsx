@@ -65,7 +65,10 @@ function MetricLine({ metric: { name, type, unit }, service, range }: ServiceRan
     q,
     max_points: 40,
   });
-  const values = data?.series[0]?.points.map((point) => finiteOrNull(point.value) ?? 0) ?? [];
+  const points = data?.series[0]?.points ?? [];
+  // The newest steps have no value until the next export.
+  const reported = points.slice(0, points.findLastIndex((point) => point.value !== null) + 1);
+  const values = reported.map((point) => finiteOrNull(point.value) ?? 0);
   return (
     <li>
       <a href={link("/metric", { ...range, range: "", name, q })}>

@@ -16,7 +16,8 @@ _COLUMNS: Mapping[str, str] = {
     "metric_exponential_histograms": "count, sum, min, max, scale, zero_count, zero_threshold, positive_offset,"
     " positive_counts, negative_offset, negative_counts",
 }
-# A rollup of numbers becomes its first and its last data point, and `added` is the increase between both.
+# A rollup of numbers becomes its first and its last data point, and `added` is the increase between both. Of deltas,
+# the last point has the sum of all but the first.
 _NUMBERS = """
 SELECT
     tenant, metric, series, point.1 AS ts, point.2 AS started, point.3 AS value, point.4 AS added,
@@ -24,7 +25,9 @@ SELECT
 FROM {table} AS t FINAL
 ARRAY JOIN if(
     series IN {{deltas:Array(UInt64)}},
-    [(last_ts, last_started, sum, NULL)],
+    arrayResize(
+        [(first_ts, first_started, first, NULL), (last_ts, first_ts, sum - first, sum - first)], least(count, 2)
+    ),
     [(first_ts, first_started, first, NULL), (last_ts, last_started, last, t.added)]
 ) AS point
 WHERE {condition} AND until > {first} AND until <= {last}"""

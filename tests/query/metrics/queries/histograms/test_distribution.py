@@ -35,7 +35,8 @@ def test_observations_are_evenly_distributed_in_bucket(quantile, estimate):
 def test_smallest_and_largest_limit_outer_buckets():
     distribution = Distribution(BUCKETS, smallest=-1.0, largest=7.0)
     assert distribution.quantile(0.1) == Estimate(0.0, -1.0, 1.0)
-    assert distribution.quantile(0.8) == Estimate(5.0, 3.0, 7.0)
+    assert distribution.quantile(0.8) == Estimate(3.0, 3.0, 7.0)
+    assert distribution.quantile(1) == Estimate(7.0, 7.0, 7.0)
     assert (distribution.minimum, distribution.maximum) == (Estimate(-1.0, -1.0, -1.0), Estimate(7.0, 7.0, 7.0))
 
 
@@ -52,22 +53,28 @@ def test_geometric_buckets_are_interpolated_by_logarithm():
 
 
 def test_bucket_without_bounds_has_no_estimate():
-    estimate = Distribution([Bucket(-inf, inf, 5)]).quantile(0.5)
-    assert estimate is not None
-    assert math.isnan(estimate.value)
-    assert (estimate.low, estimate.high) == (None, None)
+    distribution = Distribution([Bucket(-inf, inf, 5)], smallest=1.0, largest=9.0)
+    assert distribution.quantile(0.5) is None
+    assert distribution.maximum == Estimate(9.0, 9.0, 9.0)
     assert Distribution([]).quantile(0.5) is None
+
+
+def test_overlapping_buckets_are_cut_into_pieces():
+    assert Distribution([Bucket(0.0, 100.0, 10), Bucket(50.0, 150.0, 10)]).quantile(0.75) == Estimate(100, 50, 150)
+
+
+bounds_lists = st.lists(st.integers(-5, 20).map(float), unique=True, min_size=1, max_size=6).map(sorted)
 
 
 @pytest.mark.slow
 @given(
-    bounds=st.lists(st.integers(-5, 20).map(float), unique=True, max_size=6).map(sorted),
-    observations=st.lists(st.floats(-8, 25), min_size=1, max_size=40),
+    histograms=st.lists(st.tuples(bounds_lists, st.lists(st.floats(-8, 25), min_size=1)), min_size=1, max_size=3),
     quantile=st.floats(0, 1),
     extremes=st.booleans(),
 )
-def test_exact_percentile_is_between_bounds(bounds, observations, quantile, extremes):
-    buckets = merge_explicit([(bounds, count_by_bucket(bounds, observations))])
+def test_exact_percentile_is_between_bounds(histograms, quantile, extremes):
+    buckets = merge_explicit([(bounds, count_by_bucket(bounds, values)) for bounds, values in histograms])
+    observations = [value for _, values in histograms for value in values]
     smallest, largest = (min(observations), max(observations)) if extremes else (-inf, inf)
     estimate = Distribution(buckets, smallest=smallest, largest=largest).quantile(quantile)
     assert estimate is not None
@@ -76,5 +83,6 @@ def test_exact_percentile_is_between_bounds(bounds, observations, quantile, extr
     assert (
         (-inf if estimate.low is None else estimate.low) <= exact <= (inf if estimate.high is None else estimate.high)
     )
+    assert any(bucket.low - 1e-9 <= estimate.value <= bucket.high + 1e-9 for bucket in buckets)
     if estimate.low is not None and estimate.high is not None:
         assert estimate.low - 1e-9 <= estimate.value <= estimate.high + 1e-9

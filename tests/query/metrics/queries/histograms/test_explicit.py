@@ -1,5 +1,7 @@
-"""Merged histograms equal counting all observations between the common bounds."""
+"""Merged histograms count each observation in the bucket in which it was sent."""
 
+from collections import Counter
+from itertools import pairwise
 from math import inf
 
 import pytest
@@ -18,17 +20,14 @@ histograms = st.lists(st.tuples(bounds_lists, observation_lists), max_size=5)
 @given(inputs=histograms)
 def test_merge_equals_counting_all_observations(inputs):
     parts = [(bounds, count_by_bucket(bounds, observations)) for bounds, observations in inputs]
-    all_observations = [value for _, observations in inputs for value in observations]
-    bounds_with_observations = [set(bounds) for bounds, observations in inputs if observations]
-    common = sorted(set.intersection(*bounds_with_observations)) if bounds_with_observations else []
-    expected = [
-        Bucket(low, high, count)
-        for low, high, count in zip(
-            [-inf, *common], [*common, inf], count_by_bucket(common, all_observations), strict=True
-        )
-        if count
-    ]
-    assert merge_explicit(parts) == expected
+    counts = Counter(
+        (low, high)
+        for bounds, observations in inputs
+        for value in observations
+        for low, high in pairwise([-inf, *bounds, inf])
+        if low < value <= high
+    )
+    assert merge_explicit(parts) == sorted(Bucket(low, high, count) for (low, high), count in counts.items())
 
 
 @pytest.mark.slow
@@ -41,10 +40,6 @@ def test_earlier_observations_can_be_subtracted(bounds, earlier, later, others):
     assert sum(counts.values()) == len(later)
     for (low, high), count in counts.items():
         assert count == sum(low < value <= high for value in later)
-
-
-def test_histograms_without_common_bounds_give_one_bucket():
-    assert merge_explicit([([1.0], [1, 2]), ([2.0], [3, 4])]) == [Bucket(-inf, inf, 10)]
 
 
 def test_empty_histogram_does_not_remove_bounds():

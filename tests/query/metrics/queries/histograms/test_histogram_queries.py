@@ -114,7 +114,8 @@ def test_steps_have_count_and_sum_of_observations(service, tenant, kind):
     sums = [sum(minute) for minute in OBSERVATIONS]
 
     assert query_steps(service, tenant, "count") == query_steps(service, tenant, "increase") == sizes
-    assert query_steps(service, tenant, "rate") == pytest.approx([size / 60 for size in sizes])
+    # Half of the first point's minute is before the range.
+    assert sum(query_steps(service, tenant, "rate")) * 60 == pytest.approx(sum(sizes) - sizes[0] / 2)
     assert query_steps(service, tenant, "sum") == pytest.approx(sums)
     assert query_steps(service, tenant, "avg") == pytest.approx([sums[n] / sizes[n] for n in range(3)])
 
@@ -133,12 +134,12 @@ def test_exact_percentile_is_between_bounds(service, tenant, kind):
 
 
 @pytest.mark.slow
-def test_percentiles_are_interpolated_between_common_bounds(service, tenant):
-    """Ten observations are in (0, 2] and ten in (2, 6]: both hosts have the bound 2, and 6 is the maximum."""
+def test_percentiles_of_different_bounds_use_all_bounds(service, tenant):
+    """Host b has an estimated 2/3 of an observation up to 1. The two of host a above its last bound count as 2."""
     first = explicit_point(0.5, [1.0, 2.0], [0.5] * 4 + [1.5] * 4 + [6.0] * 2, started=0, host="a")
     second = explicit_point(0.6, [2.0, 4.0], [1.0] * 2 + [3.0] * 8, started=0, host="b")
     feed(service, tenant, {"web": [explicit_metric(first, second, temporality=DELTA)]})
-    expected = {"p25": 0.5 + 1.5 / 2, "p50": 2, "p75": 4, "p100": 6, "min": 0.5, "max": 6}
+    expected = {"p25": 1 + (5 - 4 - 2 / 3) / (4 + 4 / 3), "p50": 2, "p75": 2.75, "p100": 6, "min": 0.5, "max": 6}
     result = {name: query_steps(service, tenant, name)[0] for name in expected}
     assert result == pytest.approx(expected)
 
@@ -200,8 +201,51 @@ def test_points_without_buckets_still_count(service, tenant):
     nothing = HistogramDataPoint(time_unix_nano=at + 2_000_000, flags=NOT_RECORDED)
     feed(service, tenant, {"web": [explicit_metric(plain, nothing, temporality=DELTA)]})
     assert query_steps(service, tenant, "count") == [3, None, None]
-    assert query_steps(service, tenant, "p50") == [2, None, None]
+    assert query_steps(service, tenant, "p50") == [None] * 3
     assert query_steps(service, tenant, "avg") == [2, None, None]
+    assert query_steps(service, tenant, "max") == [3, None, None]
+
+
+@pytest.mark.slow
+def test_percentile_of_different_bounds_is_within_buckets_with_observations(service, tenant):
+    layouts = {"a": [0.05, 0.1, 0.5, 10], "b": [0.04, 0.08, 0.16, 10]}
+    points = [
+        explicit_point(0.5, bounds, [0.07] * 100, started=0, extremes=False, host=host)
+        for host, bounds in layouts.items()
+    ]
+    feed(service, tenant, {"web": [explicit_metric(*points, temporality=DELTA)]})
+    (group,) = service.get("/api/v1/metrics/query", {**RANGE, "metric": "h"}, tenant=tenant)["groups"]
+    assert (group["low"], group["value"], group["high"]) == pytest.approx((0.05, 0.095, 0.1))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("bounds", [[], [math.inf]])
+def test_default_is_mean_without_bounds(service, tenant, bounds):
+    timer = explicit_point(0.5, bounds, [10.0] * 999 + [5000.0], started=0)
+    feed(service, tenant, {"web": [explicit_metric(timer, temporality=DELTA)]})
+    parameters = {**RANGE, "metric": "h"}
+    for path in ("query_range", "trend", "query"):
+        answer = service.get(f"/api/v1/metrics/{path}", parameters, tenant=tenant)
+        assert (answer["metric"]["aggregation"], answer["meta"].get("warnings") or []) == ("avg", [])
+    assert numbers(answer) == {(): pytest.approx(14.99)}
+    assert service.get("/api/v1/metrics/promql", {"metric": "h"}, tenant=tenant)["metric"]["aggregation"] == "avg"
+
+    answer = service.get("/api/v1/metrics/query", {**parameters, "aggregation": "p95"}, tenant=tenant)
+    assert numbers(answer) == {(): None}
+    assert "without bucket bounds" in answer["meta"]["warnings"][0]
+
+
+@pytest.mark.slow
+def test_percentile_warns_of_observations_without_bounds(service, tenant):
+    layouts = {"a": [], "b": [1.0, 2.0]}
+    points = [
+        explicit_point(0.5, bounds, [1.5] * 10, started=0, extremes=False, host=host)
+        for host, bounds in layouts.items()
+    ]
+    feed(service, tenant, {"web": [explicit_metric(*points, temporality=DELTA)]})
+    answer = service.get("/api/v1/metrics/query", {**RANGE, "metric": "h"}, tenant=tenant)
+    assert (answer["groups"][0]["value"], answer["groups"][0]["high"]) == (pytest.approx(1.95), None)
+    assert "without bucket bounds" in answer["meta"]["warnings"][0]
 
 
 @pytest.mark.slow
