@@ -129,21 +129,54 @@ class SharedPoints:
         where = f"{condition} AND {in_range_sql(self.after, self.until)}"
         return f"SELECT tenant, metric, series, ts, started, {columns}, flags FROM {self.table} WHERE {where}"
 
+    def intervals(self) -> str:
+        """Return a query for what each point adds: an `increment` in the `length` milliseconds up to `ended`.
+
+        `is_last` says that its writer has no later interval. Deltas do not name their writer, so each interval that
+        begins at some time continues one of those that end there.
+        """
+        amount = _TABLES[self.table].columns[0]
+        begin = f"multiIf(NOT ({self.is_delta}) AND old_at > 0, old_at, start > 0 AND start < at, start, at - 1)"
+        return f"""
+SELECT series, increment, ended, length, is_last
+FROM
+(
+    WITH {self._is_continued} AS is_continued
+    SELECT series, toFloat64({amount} - if(is_continued, old_{amount}, 0)) AS increment, at AS ended,
+        greatest(at - {begin}, 1) AS length, is_end,
+        if({self.is_delta}, row_number() OVER boundary > 2 * sum(NOT is_end) OVER boundary, next_at = 0) AS is_last
+    FROM ({self._with_previous()})
+    ARRAY JOIN [false, true] AS is_end
+    WHERE at > {self.after} AND {self._has_increment}
+    WINDOW boundary AS (
+        PARTITION BY series, if(is_end, at, at - length) ORDER BY is_end
+        ROWS BETWEEN UNBOUNDED PRECEDING AND UNBOUNDED FOLLOWING)
+)
+WHERE is_end"""
+
+    @property
+    def _is_continued(self) -> str:
+        return f"NOT ({self.is_delta}) AND old_at > 0 AND {_TABLES[self.table].continues}"
+
+    @property
+    def _has_increment(self) -> str:
+        has_just_started = f"start < at AND (start > earliest OR at - start <= {_LONGEST_INTERVAL_MS})"
+        return f"({self.is_delta} OR old_at > 0 OR {has_just_started})"
+
     def _increments(self) -> str:
         table = _TABLES[self.table]
         sums = ", ".join(f"{sql} AS new_{name}" for name, sql in zip(table.columns, table.sums, strict=True))
-        has_just_started = f"start < at AND (start > earliest OR at - start <= {_LONGEST_INTERVAL_MS})"
         # Points of one time that cannot be added are a millisecond apart.
         return f"""
 SELECT tenant, metric, series, {_instant("end")}, {_instant("end - 1")},
     {", ".join(f"new_{name}" for name in table.columns)}, 0::UInt32
 FROM
 (
-    WITH NOT ({self.is_delta}) AND old_at > 0 AND {table.continues} AS is_continued
+    WITH {self._is_continued} AS is_continued
     SELECT tenant, metric, series, {sums},
         toInt64(at + 1 - row_number() OVER (PARTITION BY metric, series, at ORDER BY {table.layout} AS layout)) AS end
     FROM ({self._with_previous()})
-    WHERE at > greatest({self.after}, {self.since}) AND ({self.is_delta} OR old_at > 0 OR {has_just_started})
+    WHERE at > greatest({self.after}, {self.since}) AND {self._has_increment}
     GROUP BY tenant, metric, series, at, layout
 )"""
 

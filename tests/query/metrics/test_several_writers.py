@@ -2,7 +2,8 @@
 
 import random
 from dataclasses import dataclass
-from itertools import accumulate
+from itertools import accumulate, pairwise
+from unittest.mock import AsyncMock, patch
 
 import pytest
 from opentelemetry.proto.metrics.v1.metrics_pb2 import (
@@ -11,6 +12,7 @@ from opentelemetry.proto.metrics.v1.metrics_pb2 import (
     SummaryDataPoint,
 )
 from prometheus_client import CollectorRegistry
+from spanhouse_collector.metric_rollup.rollup import MetricRollup
 from spanhouse_query import QueryConfig, create_app
 from spanhouse_storage import Retention
 from spanhouse_storage.tables import TTLS
@@ -172,6 +174,29 @@ def test_writers_that_start_together_and_count_alike_add_up(service, tenant):
     feed(service, tenant, {"shop": [counter("orders", *points)]}, received_at=END * SECOND)
 
     assert query(service, tenant, "orders", "increase") == 3 * 80
+
+
+@pytest.mark.parametrize("temporality", [CUMULATIVE, DELTA], ids=["cumulative", "delta"])
+@pytest.mark.parametrize(("length", "step", "error"), [(1200, "25s", 1e-6), (DAY, "30m", 0.03)])
+def test_steady_writers_have_a_steady_rate(service, tenant, temporality, length, step, error):
+    now, points = END + HOUR + 1867, []
+    for rate, interval, delay in ((1, 60, 0), (2, 60, 0), (4, 45, 25)):
+        times = range(END - 2 * HOUR, now - delay, interval)
+        for previous, at in pairwise(times):
+            start = previous if temporality == DELTA else times[0] - rate
+            points.append(number(rate * (at - start), at=at * SECOND, started=start * SECOND))
+    feed(service, tenant, {"shop": [counter("orders", *points, temporality=temporality)]}, received_at=now * SECOND)
+    earlier = (END + HOUR + 600) * SECOND
+    with patch.object(MetricRollup, "_now", AsyncMock(return_value=earlier // 10**6)):
+        roll_up(service, tenant)
+
+    with TestClient(create_app(service.store, registry=CollectorRegistry(), clock=lambda: now * SECOND)) as client:
+        parameters = {"metric": "orders", "from": (now - length) * SECOND, "to": now * SECOND, "step": step}
+        answer = Service(service.store, client, service.folder).get(
+            "/api/v1/metrics/query_range", parameters, tenant=tenant
+        )
+
+    assert [point["value"] for point in answer["series"][0]["points"][-6:]] == pytest.approx([7] * 6, rel=error)
 
 
 def test_late_writer_makes_later_hours_roll_up_again(service, tenant):

@@ -10,7 +10,7 @@ Nothing is reported yet for the last 25 seconds. A series keeps its last rate un
 group does not dip while some of its series have not reported. A step that no point covers has no rate.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 import numpy as np
@@ -37,6 +37,7 @@ from spanhouse_query.metrics.series.limits import Budget
 _DELAY_MS = 30_000
 # A very short interval, as before the last export of a process, says little about the time after it.
 _MAX_INTERVALS = 100
+_PATIENCE = f"least(length + {_DELAY_MS}, length * {_MAX_INTERVALS})"
 # Otherwise ClickHouse computes the intervals twice: for the last filter, and for the sums.
 _SETTINGS = {"query_plan_filter_push_down": 0}
 # A rollup dates the sum of delta histograms at the end of its window, but counting ended where the next sum starts.
@@ -76,20 +77,32 @@ async def read_rates(
         resolution = find_resolution(reader, steps.last)
         lookahead = max(increments.lookback, resolution.window if resolution else 0)
     for points, parameters in await replace(increments, lookahead=lookahead).divide(series, group, COST_OF_NUMBERS):
-        sql = _rates_sql(points, has_variants="owners" in parameters)
         parameters |= {"end": min(steps.last, now), "seen_until": min(points.until, now)}
-        answer = await reader.raw(sql, output="RowBinary", settings=_SETTINGS, **parameters)
-        await to_thread.run_sync(_add_parts, decode_rows(reader, answer, _COLUMNS, Budget()), steps, amounts, present)
+        for sql in _create_statements(points, has_variants="owners" in parameters):
+            answer = await reader.raw(sql, output="RowBinary", settings=_SETTINGS, **parameters)
+            rows = decode_rows(reader, answer, _COLUMNS, Budget())
+            await to_thread.run_sync(_add_parts, rows, steps, amounts, present)
     elapsed = np.clip(now - (steps.instants - steps.step), 1, steps.step)
     return amounts / (elapsed / 1000), present
 
 
-def _rates_sql(points: PointRange, *, has_variants: bool) -> str:
-    """Return an SQL query for `_COLUMNS`.
+def _create_statements(points: PointRange, *, has_variants: bool) -> Iterator[str]:
+    """Yield queries for `_COLUMNS`. The writers of a shared series have their own intervals after the last rollup."""
+    if points.writers is None or points.writers.view != "increments" or has_variants:
+        yield _rates_sql(points, has_variants=has_variants)
+        return
+    rolled_until = max((part.until for part in points.tier_slices if part.tier), default=points.after)
+    if earlier := [part for part in points.tier_slices if part.until <= rolled_until]:
+        yield _rates_sql(replace(points, tier_slices=earlier), has_variants=False)
+    intervals = points.shared(points.writers, rolled_until, points.until).intervals()
+    yield _spread_sql(intervals, "false", f"is_last AND {{seen_until:Int64}} - ended <= {_PATIENCE}")
 
-    An increment was counted in the `length` milliseconds up to `ended`. Its rate applies from `since` to `until`, both
-    relative to the start of the range. If points are further apart than the lookback, the first known rate also applies
-    to the time before it. A row of a rollup that stands for several intervals applies only to its own time.
+
+def _rates_sql(points: PointRange, *, has_variants: bool) -> str:
+    """Return a query for the series that have one writer, or whose points are merged.
+
+    If points are further apart than the lookback, the first known rate also applies to the time before it. A row of a
+    rollup that stands for several intervals applies only to its own time.
     """
     amounts, increment = amount_sql(points, has_variants=has_variants)
     neighbours = [neighbours_sql("previous", "lagInFrame", ["at", "start", "amount"])]
@@ -116,8 +129,16 @@ def _rates_sql(points: PointRange, *, has_variants: bool) -> str:
     WHERE has_increment"""
     reaches_back = """previous_at = first_at AND NOT is_whole AND is_one_interval
         AND greatest(previous_start, previous_at - length) <= {after:Int64}"""
-    patience = f"least(length + {_DELAY_MS}, length * {_MAX_INTERVALS}, at - first_at)"
-    continues = f"at = last_at AND is_one_interval AND {{seen_until:Int64}} - at <= {patience}"
+    continues = f"at = last_at AND is_one_interval AND {{seen_until:Int64}} - at <= least({_PATIENCE}, at - first_at)"
+    return _spread_sql(intervals, reaches_back, continues)
+
+
+def _spread_sql(intervals: str, reaches_back: str, continues: str) -> str:
+    """Return a query that divides increments among the steps.
+
+    An increment was counted in the `length` milliseconds up to `ended`. Its rate applies from `since` to `until`, both
+    relative to the start of the range. reaches_back, continues: whether it applies up to the start or end of the range.
+    """
     return f"""
 WITH toInt32(intDiv(since, {{step:Int64}})) AS first_step, toInt32(intDiv(until - 1, {{step:Int64}})) AS last_step,
     toInt32(least(first_step, last_step - 1)) AS head_step

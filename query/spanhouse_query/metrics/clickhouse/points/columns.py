@@ -70,13 +70,17 @@ class PointRange:
             else self._stored(self.after, self.until)
         )
 
+    def shared(self, writers: Writers, after: int, until: int) -> SharedPoints:
+        """Return the raw data points in a part of the time range, as those of several writers."""
+        condition = "tenant = {tenant:String} AND metric IN {metrics:Array(String)} AND series IN {ids:Array(UInt64)}"
+        return SharedPoints(
+            self.table, condition, after, until, since_sql(writers.since), str(writers.is_delta).lower()
+        )
+
     def _stored(self, after: int, until: int) -> str:
         """Return the table or subquery with the raw data points of a time range."""
-        if self.writers is None:
-            return self.table
-        condition = "tenant = {tenant:String} AND metric IN {metrics:Array(String)} AND series IN {ids:Array(UInt64)}"
-        since, is_delta = since_sql(self.writers.since), str(self.writers.is_delta).lower()
-        return f"({SharedPoints(self.table, condition, after, until, since, is_delta).sql(self.writers.view)})"
+        writers = self.writers
+        return f"({self.shared(writers, after, until).sql(writers.view)})" if writers else self.table
 
     @property
     def parameters(self) -> dict[str, object]:
