@@ -25,14 +25,21 @@ _SECRET_PARAMETER = re.compile(
     rf"|code|appid|j?sessionid|phpsessid|samlresponse)=(?=[\w%+/.~-]{{4}}){_VALUE}",
     re.IGNORECASE | re.ASCII,
 )
+# Messages and texts of help name an option without a value.
+_AFTER_OPTION = "is|or|and|to|for|with|was|must|can|cannot|requires|needs|instead|option|flag|argument|parameter"
 _SECRET_OPTION = re.compile(
-    rf"""(?<![\w-])--(?!no-)[\w-]{{0,30}}{_KEYWORD}(?: ['"]?|['"], ?['"])(?!-|(?:is|or|and|option|flag) ){_VALUE}""",
+    rf"""(?<![\w-])--(?!no-)[\w-]{{0,30}}{_KEYWORD}(?: ['"]?|['"], ?['"])(?!-|(?:{_AFTER_OPTION}) ){_VALUE}""",
     re.IGNORECASE | re.ASCII,
 )
 # In a connection string, a value ends at the next semicolon.
 _SPACED_PASSWORD = re.compile(
     r"""; ?(?:password|pwd)=(?P<value>[^\s;"'=]{1,128} [^\n;"=]{1,128})(?=;)""", re.IGNORECASE
 )
+# ODBC and JDBC enclose a password with a semicolon in braces, and double a closing brace within it.
+_BRACED_PASSWORD = re.compile(
+    r"""; ?(?:password|pwd)=(?P<value>\{(?:[^\n"}]|\}\}){1,128}\})(?![^\s;'"\\,)])""", re.IGNORECASE
+)
+_TEMPLATE = re.compile(r"\{(?:\d|[A-Za-z_.]+)\}")
 _SQL_PASSWORD = re.compile(
     r"(?:password(?: =)?|identified(?: with \w+)? by) '(?P<value>(?:[^'\"\n]|'')+)", re.IGNORECASE | re.ASCII
 )
@@ -55,6 +62,7 @@ _REDIS_AUTH = re.compile(
 )
 # Each pattern with a text that all its matches contain, in lower case.
 UNPAIRED_SECRETS = (
+    ("={", _BRACED_PASSWORD),
     (";", _SPACED_PASSWORD),
     ("--", _SECRET_OPTION),
     (" '", _SQL_PASSWORD),
@@ -160,6 +168,8 @@ def _replace_bearer(match: re.Match[str], is_token: Callable[[str], bool]) -> st
 
 def _replace_value(match: re.Match[str]) -> str:
     text, start = match.string, match.start("value")
+    if match.re is _BRACED_PASSWORD and not _TEMPLATE.fullmatch(match["value"]):
+        return text[match.start() : start] + "[token]"
     is_quoted = text[start - 1] in "'\""
     value = match["value"] if is_quoted else match["value"].rstrip(",;)]}")
     if not value or _FLAG_OR_MEASUREMENT.fullmatch(value) or is_placeholder(text, match.start(), start - is_quoted):

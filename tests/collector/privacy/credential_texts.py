@@ -19,6 +19,8 @@ WITH_CREDENTIAL = [
     *["https://hooks.slack.com/services/T000/B000/§", "POST https://api.telegram.org/bot123:§/sendMessage"],
 ]
 HARMLESS = [
+    "Server={server};Pwd={password};Uid={0}",
+    *["use --password to sign in", "--api-key must not be empty", "option --token requires an argument"],
     *["user_id=4711 al@shop.example 203.0.113.9 4111 1111 1111 1111", "trace_id=4bf92f3577b34da6a3ce929d0e0e4736"],
     *["postgres://al@db.example.com/a", "http://shop:8080?to=al@shop.example", "http://shop:8080/@al", "a://b:***@c"],
     *["postgres://db:5432/shop?user=al@shop", "mongodb://a:27017,b:27017/shop?appName=cart@eu"],

@@ -97,6 +97,13 @@ def test_names_of_attributes_tell_credentials_from_other_values(mask):
     }
 
 
+@pytest.mark.parametrize("name", ["pwd", "Password"])
+@pytest.mark.parametrize("password", ["{win;ter!}", "{my}}Pass;word}", "{a;b=c d}"])
+def test_password_in_braces_may_contain_separators(mask, name, password):
+    text = f"Driver={{ODBC Driver 18}};{name}=§;uid=sa"
+    assert rewrite_everywhere(mask, text.replace("§", password)) == {text.replace("§", "[token]")}
+
+
 def test_colors_do_not_hide_a_pair(mask):
     assert rewrite_body(mask, "\x1b[36mpassword\x1b[0m=winter a=1") == "password=[token] a=1"
 
