@@ -96,8 +96,11 @@ class CredentialMask:
 
     def _value(self, name: str, value: Any) -> Any:
         if isinstance(value, Members):
+            # In {name: DB_PASSWORD, value: …}, one member names the other.
+            label = next((item for key, item in value if key in ("name", "key") and isinstance(item, str)), "")
+            members = ((key, TOKEN if _is_secret_value(label, key, item) else item) for key, item in value)
             return Members(
-                (mask_credentials(key), self._value(f"{name[-_MAX_PREFIX:]}.{key}", item)) for key, item in value
+                (mask_credentials(key), self._value(f"{name[-_MAX_PREFIX:]}.{key}", item)) for key, item in members
             )
         if isinstance(value, list):
             items = [self._value(name, item) for item in value]
@@ -127,6 +130,10 @@ class CredentialMask:
 
 def _is_option(item: Any) -> bool:
     return isinstance(item, str) and item.startswith("--") and not item.startswith("--no-") and "=" not in item
+
+
+def _is_secret_value(label: str, key: str, item: Any) -> bool:
+    return key == "value" and isinstance(item, str) and is_credential(label, item)
 
 
 @cache

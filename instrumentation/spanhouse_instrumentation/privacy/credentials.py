@@ -35,7 +35,7 @@ _WEBHOOK = r"slack\.com/services/\w+/\w+/|\.com/api/webhooks/\d+/|telegram\.org/
 KEYWORDS = [
     "token|secret|pass|pwd|cookie|auth|credential|jwt|bearer|basic|eyj|identified|sessid|spanhouse_|thin:"
     "|key|code=|sig=|signature|session=|sessionid|sid=|ticket=|otp=|appid=|samlresponse"
-    r"|slack\.com/|/webhooks/|telegram\.org/"
+    r"|slack\.com/|/webhooks/|telegram\.org/|curl |mysql -|mysqldump -"
     rf"|@tcp|@unix|:\\/|:\\\\|\\u00[34]|{_VENDOR}",
     r"://[^\s@]*@",  # by itself, because the search is much faster for plain texts
 ]
@@ -51,6 +51,8 @@ SUSPECT = "|".join(
         r":\\*/\\*/[^\s@]*@|@(?:tcp|unix)\(|:thin:|\\u00(?:3d|40)",
         rf"(?:bearer|basic)(?:\s|\\[nt])+[\w.~+/=-]{{8}}|eyj[\w-]{{8,}}\.|(?:{_VENDOR}|spanhouse_)[\w-]{{20}}",
         _WEBHOOK,
+        r"curl .*(?:-u|-user)[ =]|mysql(?:dump)? (?:-.* )?-p",
+        rf"""(?:{_NAME}|pass|auth)(?:\\*["'],\s*\\*["']|(?s:\n.{{1,3}}\n\x05))value""",
         r"(?:password|identified(?: with \w+)? by) '|signature',|private key-",
         r"""(?s:^.{0,8}|\x12.{2,7}|["\n]|\\n|\d )auth [^\s"]+(?: [^\s"]+)?(?:$|["\\\r\n\x12])""",
     )
@@ -81,6 +83,16 @@ _SERVER_PASSWORD = re.compile(
     r'(?!\d+[/?,;][^\s"@]{0,256}=[^=@])(?P<value>[^\s"@]{1,256})(?=@)'
 )
 _DSN_PASSWORD = re.compile(r'(?<![\w.-])[\w.-]{1,64}:(?P<value>[^\s:"]{1,256})(?=@(?:tcp|unix)\()')
+_COMMAND_PASSWORD = re.compile(
+    r"""(?:\bcurl (?:[^\n|;&]{0,512}? )?(?:-u|-U|--user|--proxy-user)[ =]['"]?[^\s:'"]{0,256}:"""
+    r"""|\bmysql(?:dump)? (?:-[^\n|;&]{0,512}? )?-p['"]?)(?P<value>(?!\$[A-Z_{(]|\d+:\d)[^\s'"\\]{1,256})"""
+)
+# As Kubernetes lists the variables of a container, and HAR the headers of a request.
+_NAME_AND_VALUE = re.compile(
+    r"""(?P<quote>["'])(?:name|key)(?P=quote): ?(?P=quote)(?P<name>[\w.-]{1,128})(?P=quote),\s{0,64}"""
+    r"""(?P=quote)value(?P=quote): ?(?P=quote)(?P<value>(?:(?!(?P=quote))[^\\\n]|\\.){1,4096})""",
+    re.IGNORECASE,
+)
 # Each pattern with a text that all its matches contain, because the searches are slow.
 _UNNAMED_TOKENS = (
     ("@", re.compile(r"://(?P<value>[\w-]{20,256})(?=(?::|:x-oauth-basic)?@)")),  # in place of a user
@@ -160,6 +172,8 @@ def _mask_text(text: str, is_exempt: Exemption) -> str:
         text = _SERVER_PASSWORD.sub(_mask_password, text)
         text = _URL_PASSWORD.sub(lambda match: match[0] if _is_path(match["value"]) else _mask_password(match), text)
         text = _DSN_PASSWORD.sub(_mask_password, text)
+    if "curl " in text or "mysql" in text:
+        text = _COMMAND_PASSWORD.sub(_mask_password, text)
     return _mask_pairs(_mask_after_names(text), is_exempt)
 
 
@@ -219,6 +233,8 @@ def _mask_pairs(text: str, is_exempt: Exemption) -> str:
     def find_change(name: str) -> tuple[Change, bool] | None:
         return (partial(mask, name), True) if _select_test(name[-_MAX_NAME_LENGTH:]) else None
 
+    if "alue" in text:
+        text = _NAME_AND_VALUE.sub(lambda match: _replace(match, str(mask(match["name"], match["value"]))), text)
     return change_pairs(text, find_change, skips=_has_no_literal)
 
 

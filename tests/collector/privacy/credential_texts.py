@@ -17,10 +17,16 @@ WITH_CREDENTIAL = [
     *["invalid token §, try again", "the password is §.", "password: §", "API key: §", 'msg="login with token=§" a=1'],
     *["cannot use ghp_§", "Incorrect key provided: sk-proj-§.", "jwt eyJhbGciOiJIUzI1NiJ9.§.c2ln has expired"],
     *["https://hooks.slack.com/services/T000/B000/§", "POST https://api.telegram.org/bot123:§/sendMessage"],
+    *["curl -s -u al:§ https://a.example", "curl --user 'al:§'", "mysql -uroot -p§ shop", "mysqldump -p§"],
+    *['{"env":[{"name":"DB_PASSWORD","value":"§"}]}', "[{'key': 'X-Api-Key', 'value': '§'}]"],
+    r'{"log":"{\"name\":\"DB_PASSWORD\",\"value\":\"§\"}\n"}',
 ]
 HARMLESS = [
     "Server={server};Pwd={password};Uid={0}",
     *["use --password to sign in", "--api-key must not be empty", "option --token requires an argument"],
+    *["curl -u al https://a.example:8443", "curl -u al:$PASSWORD", "mysql -uroot -p shop", "mysql -h db -P3306"],
+    *["curl -s a.example | docker run -u 1000:1000 cart", "docker run --name mysql -p3306:3306 mysql"],
+    *['{"name":"LOG_LEVEL","value":"debug"}', '{"name":"password","valueFrom":"a"}', '{"key":"token","value":"ETH"}'],
     *["user_id=4711 al@shop.example 203.0.113.9 4111 1111 1111 1111", "trace_id=4bf92f3577b34da6a3ce929d0e0e4736"],
     *["postgres://al@db.example.com/a", "http://shop:8080?to=al@shop.example", "http://shop:8080/@al", "a://b:***@c"],
     *["postgres://db:5432/shop?user=al@shop", "mongodb://a:27017,b:27017/shop?appName=cart@eu"],

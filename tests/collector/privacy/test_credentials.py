@@ -97,6 +97,13 @@ def test_names_of_attributes_tell_credentials_from_other_values(mask):
     }
 
 
+def test_member_of_a_map_may_name_its_value(mask):
+    def listed(password):
+        return {"env": [{"name": "DB_PASSWORD", "value": password}, {"name": "DB_USER", "value": "al"}]}
+
+    assert rewrite_attributes(mask, listed("winter")) == listed("[token]")
+
+
 @pytest.mark.parametrize("name", ["pwd", "Password"])
 @pytest.mark.parametrize("password", ["{win;ter!}", "{my}}Pass;word}", "{a;b=c d}"])
 def test_password_in_braces_may_contain_separators(mask, name, password):

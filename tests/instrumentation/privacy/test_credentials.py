@@ -86,6 +86,7 @@ def test_messages_lose_the_values_of_statements(template, replacement):
         ("https://{}@git.example/shop.git", "REDACTED"),
         ("cannot connect to postgres://{}@db/shop", "REDACTED:REDACTED"),
         ("host=db password={} user=al", "[token]"),
+        ("curl -u al:{} https://shop.example", "[password]"),
         ("refused Authorization: Bearer {}", "[token]"),
         ("invalid {{'user': 'al', 'password': '{}'}}", "[token]"),
         ('{{"access_token": "{}", "token": "BTC"}}', "[token]"),
