@@ -28,9 +28,17 @@ _AMOUNTS = {
 # A life is the tuple of its start, its first and its last point, and each point that of its time and amount.
 _IS_DISORDERED = """arrayExists(
     (x, y) -> x.1 = y.1 OR is_counter AND (x.1 - y.1) * (x.2 - y.2) < 0, [a.2, a.2, a.3, a.3], [b.2, b.3, b.2, b.3])"""
-_IS_STEADY = "length(gaps) >= 2 * length(lives) AND arrayMax(gaps) < 1.5 * arrayReduce('medianExact', gaps)"
-_OVERLAPS = f"""a.1 != b.1 AND a.1 < b.3.1 AND b.1 < a.3.1
+_IS_STEADY = "length(gaps) >= 2 * count() AND arrayMax(gaps) < 1.5 * arrayReduce('medianExact', gaps)"
+_OVERLAPS = f"""(a.2.1 < a.3.1 OR b.2.1 < b.3.1) AND a.1 < b.3.1 AND b.1 < a.3.1
     AND (abs(a.1 - b.1) > {_JITTER_MS} OR {_IS_DISORDERED} OR is_steady AND a.2.1 < b.3.1 AND b.2.1 < a.3.1)"""
+# A series can have thousands of lives. So each is compared with only a few that start before it: the previous ones, the
+# one that ends last, and of those with several points the one that ends last.
+_RIVALS = (
+    *(f"lagInFrame(life, {distance})" for distance in range(1, 5)),
+    "argMax(life, life.3.1)",
+    "argMaxIf(life, life.3.1, life.2.1 < life.3.1)",
+)
+_PAIRS = f"[{', '.join(f'(life, {rival} OVER earlier)' for rival in _RIVALS)}]"
 
 
 def overlapping_lives_sql(table: str, condition: str, is_counter: str) -> str:
@@ -42,19 +50,23 @@ def overlapping_lives_sql(table: str, condition: str, is_counter: str) -> str:
 SELECT metric, series, intDiv(arrayMin(overlaps) - 1, {HOUR_MS}) * {HOUR_MS} AS since
 FROM
 (
-    SELECT metric, series, {is_counter} AS is_counter, groupArray((start, opening, closing)) AS lives,
-        groupArrayArray(own_gaps) AS gaps, {_IS_STEADY} AS is_steady,
-        arrayFlatten(arrayMap(
-            a -> arrayMap(b -> greatest(a.2.1, b.2.1), arrayFilter(b -> {_OVERLAPS}, lives)),
-            arrayFilter(a -> a.2.1 < a.3.1, lives))) AS overlaps
+    SELECT metric, series, {is_counter} AS is_counter, groupArrayArray(own_gaps) AS gaps, {_IS_STEADY} AS is_steady,
+        arrayFilter(time -> time > 0, arrayMap(
+            (a, b) -> if({_OVERLAPS}, greatest(a.2.1, b.2.1), 0),
+            groupArrayArray(pairs).1, groupArrayArray(pairs).2)) AS overlaps
     FROM
     (
-        SELECT metric, series, toUnixTimestamp64Milli(started) AS start,
-            (toUnixTimestamp64Milli(min(ts)), argMin({_AMOUNTS[table]}, ts)) AS opening,
-            (toUnixTimestamp64Milli(max(ts)), argMax({_AMOUNTS[table]}, ts)) AS closing,
-            arrayPopFront(arrayDifference(arraySort(groupUniqArray(toUnixTimestamp64Milli(ts))))) AS own_gaps
-        FROM {table} WHERE {condition} AND start > 0 AND started < ts AND NOT bitTest(flags, 0)
-        GROUP BY metric, series, start
+        SELECT metric, series, own_gaps, {_PAIRS} AS pairs
+        FROM
+        (
+            WITH toUnixTimestamp64Milli(ts) AS at, {_AMOUNTS[table]} AS amount
+            SELECT metric, series, toUnixTimestamp64Milli(started) AS start,
+                (start, (min(at), argMin(amount, at)), (max(at), argMax(amount, at))) AS life,
+                arrayPopFront(arrayDifference(arraySort(groupUniqArray(at)))) AS own_gaps
+            FROM {table} WHERE {condition} AND start > 0 AND started < ts AND NOT bitTest(flags, 0)
+            GROUP BY metric, series, start
+        )
+        WINDOW earlier AS (PARTITION BY series ORDER BY start ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING)
     )
     GROUP BY metric, series
 )
