@@ -118,6 +118,11 @@ class PointEvaluation:
         """Read the samples up to a time, and return the results of a function with them. Both have the same rows."""
         after, deltas = query.steps.start - query.window, series[0].metric.is_delta
         uses_start_ts = RANGE_FUNCTIONS[query.function].uses_start_ts
+        if series[0].shared_since and not series[0].metric.is_level:
+            if query.function == "irate":  # the last two points can be those of different writers
+                query = replace(query, function="rate")
+            elif query.plain.function == "resets":  # each increment looks like a restart
+                uses_start_ts = False
         is_raw = not (self.tier_slices or lacks_points(self.reader, after))
         # Increments are deltas, whose sum needs no extrapolation. Rollups from before the overlap have none.
         adds_increments = uses_start_ts and is_raw and bool(series[0].shared_since) and not series[0].metric.is_level
