@@ -169,8 +169,12 @@ class MetricRollup(BackgroundJob):
 
     async def _roll_up_hour(self, hour: _Period, seen_until: int) -> None:
         parameters = {**hour, "since": hour["until"] - HOURS.seconds, "seen": seen_until}
-        kinds, until = await self._histogram_kinds(hour), hour["until"] * 1000
-        shared = await self._find_writers(kinds, **parameters)
+        types, until = await self._read_types(hour), hour["until"] * 1000
+        kinds = _histogram_kinds(types)
+        tables = ["metric_numbers", *(f"metric_{kind.type}s" for kind in kinds)]
+        # Summaries have no rollups, but queries need to know their writers too.
+        await self._record_writers([*tables, "metric_summaries"] if "summary" in types else tables, **parameters)
+        shared = await self._read_writers(**parameters)
         points = shared.points("metric_numbers", until)
         await self._write("metric_numbers_5m", numbers.roll_up_points(points), **parameters)
         await self._write("metric_numbers_1m", counter_minutes.roll_up_points(points), **parameters)
@@ -184,8 +188,8 @@ class MetricRollup(BackgroundJob):
     async def _roll_up_day(self, day: _Period, seen_until: int) -> None:
         parameters = {**day, "since": day["until"] - DAYS.seconds, "seen": seen_until}
         await self._write("metric_numbers_1d", numbers.roll_up_tier(DAYS, HOURS), **parameters)
-        shared = await self._read_writers(day["tenant"])
-        for kind in await self._histogram_kinds(day):
+        shared = await self._read_writers(**parameters)
+        for kind in _histogram_kinds(await self._read_types(day)):
             await self._roll_up_histograms(kind, DAYS, HOURS, shared, **parameters)
         await self._execute(_PUBLISH, **parameters, seconds=DAYS.seconds)
 
@@ -198,23 +202,22 @@ class MetricRollup(BackgroundJob):
             await self._execute(f"DELETE {select_superseded(self._store.layout.local_table(table))}", **parameters)
             await self._wait_for_replicas(table)
 
-    async def _find_writers(self, kinds: list[HistogramKind], **parameters: Any) -> writers.Writers:
-        """Record the series that are shared in an hour, and return all of its tenant."""
-        known = await self._read_writers(parameters["tenant"])
-        tables = ["metric_numbers", *(f"metric_{kind.type}s" for kind in kinds)]
-        statements = [writers.record_shared_series(table, parameters["until"] * 1000) for table in tables]
-        await self._write("metric_writers", *statements, **parameters)
-        if (shared := await self._read_writers(parameters["tenant"])) != known:  # perhaps by late points
-            await self._execute(writers.REPEAT_LATER_HOURS, **parameters)
-        return shared
+    async def _record_writers(self, tables: list[str], **parameters: Any) -> None:
+        """Record the series that are shared in an hour."""
+        for table in tables:
+            new_series = writers.find_new_shared_series(table, parameters["until"] * 1000)
+            if any(await self._run_in_slices(self._rows, f"{new_series} LIMIT 1", **parameters)):
+                # Late points may have shown them. This comes first, because a second attempt would find nothing new.
+                await self._execute(writers.REPEAT_LATER_HOURS, **parameters)
+                await self._run_in_slices(self._execute, f"INSERT INTO metric_writers {new_series}", **parameters)
+        await self._wait_for_replicas("metric_writers")
 
-    async def _read_writers(self, tenant: str) -> writers.Writers:
-        return writers.Writers({row["series"]: row["time"] for row in await self._rows(writers.KNOWN, tenant=tenant)})
+    async def _read_writers(self, **parameters: Any) -> writers.Writers:
+        return writers.Writers({row["series"]: row["time"] for row in await self._rows(writers.KNOWN, **parameters)})
 
-    async def _histogram_kinds(self, period: _Period) -> list[HistogramKind]:
-        """Return the kinds of histograms that a tenant has sent. Statements for others would take as long."""
-        types = {row["type"] for row in await self._rows(_TYPES, tenant=period["tenant"])}
-        return [kind for kind in HISTOGRAM_KINDS if kind.type in types]
+    async def _read_types(self, period: _Period) -> set[str]:
+        """Return the types of metrics that a tenant has sent. Statements for others would take as long."""
+        return {row["type"] for row in await self._rows(_TYPES, tenant=period["tenant"])}
 
     def _expiry_time(self, now: int) -> int:
         return expiry_time(self._store, now // 1000) * 1000
@@ -244,3 +247,7 @@ class MetricRollup(BackgroundJob):
     async def _now(self) -> int:
         now: int = (await self._rows(_NOW))[0]["now"]
         return now
+
+
+def _histogram_kinds(types: set[str]) -> list[HistogramKind]:
+    return [kind for kind in HISTOGRAM_KINDS if kind.type in types]

@@ -20,7 +20,13 @@ _IS_DELTA = f"series IN ({_SERIES} AND temporality = 'delta')"
 _CAN_FALL = f"series IN ({_SERIES} AND type = 'sum' AND NOT monotonic AND temporality != 'delta')"
 _HAS_RESTARTED = f"series IN ({_SERIES} GROUP BY series HAVING min(first_start) != max(last_start))"
 
-KNOWN = "SELECT series, min(since) AS time FROM metric_writers WHERE tenant = {tenant:String} GROUP BY series"
+# The table keeps series that ended long ago, whose ids would make each statement longer.
+KNOWN = """
+SELECT series, min(since) AS time FROM metric_writers
+WHERE tenant = {tenant:String} AND series IN (
+    SELECT series FROM metric_series WHERE tenant = {tenant:String} AND last_point >= toDateTime({since:Int64}, 'UTC'))
+GROUP BY series
+"""
 REPEAT_LATER_HOURS = """
 INSERT INTO metric_arrivals (tenant, until)
 SELECT DISTINCT tenant, until FROM metric_rolled
@@ -28,8 +34,8 @@ WHERE tenant = {tenant:String} AND seconds = 3600 AND until > toDateTime({until:
 """
 
 
-def record_shared_series(table: str, until: int) -> str:
-    """Return a statement that records the series which are shared in an hour. until: its end, in unix milliseconds."""
+def find_new_shared_series(table: str, until: int) -> str:
+    """Return a query for the rows that `metric_writers` lacks for an hour. until: its end, in unix milliseconds."""
     since = until - HOUR_MS
     is_new = f"""{SERIES_SLICE} AND series NOT IN (
         SELECT series FROM metric_writers WHERE tenant = {{tenant:String}} AND since <= {since})"""
@@ -37,7 +43,7 @@ def record_shared_series(table: str, until: int) -> str:
     lives = f"{is_new} AND {_HAS_RESTARTED} AND {in_range_sql(since - HOUR_MS, until + 5 * MINUTE_MS)}"
     deltas = f"{is_new} AND {_IS_DELTA} AND {in_range_sql(since, until)}"
     return f"""
-INSERT INTO metric_writers SELECT {{tenant:String}}, metric, series, {since}
+SELECT {{tenant:String}}, metric, series, {since}
 FROM ({overlapping_lives_sql(table, lives, f"NOT ({_CAN_FALL})")} UNION ALL {simultaneous_points_sql(table, deltas)})
 WHERE since < {until}
 """

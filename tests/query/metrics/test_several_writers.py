@@ -11,8 +11,9 @@ from opentelemetry.proto.metrics.v1.metrics_pb2 import (
     SummaryDataPoint,
 )
 from prometheus_client import CollectorRegistry
+from spanhouse_collector.metric_rollup import writers
 from spanhouse_query import QueryConfig, create_app
-from spanhouse_storage import Retention
+from spanhouse_storage import Retention, StoreError
 from spanhouse_storage.tables import TTLS
 from starlette.testclient import TestClient
 
@@ -207,3 +208,56 @@ def test_one_writer_with_unsteady_start_times_is_not_shared(service, tenant, sta
     assert query(service, tenant, "orders", "increase", **window) == 99
     roll_up(service, tenant)
     assert service.store.rows(f"SELECT 1 FROM metric_writers WHERE tenant = '{tenant}'") == []
+
+
+def test_summaries_add_up_long_after_their_writers_have_started(service, tenant):
+    points = (
+        SummaryDataPoint(
+            start_time_unix_nano=(FIRST - age) * SECOND,
+            time_unix_nano=(FIRST + 60 * minute + offset) * SECOND,
+            count=total + 10 * minute,
+        )
+        for minute in range(11)
+        for age, total, offset in ((DAY, 100_000, 1), (HOUR, 5_000, 21))
+    )
+    feed(service, tenant, {"shop": [summary("pause", *points)]}, received_at=(FIRST + 660) * SECOND)
+    roll_up(service, tenant)
+
+    assert query(service, tenant, "pause", "count") == 200
+
+
+def test_irate_and_resets_do_not_compare_the_points_of_different_writers(service, tenant):
+    feed(service, tenant, {"shop": [replicas("orders", range(11))]}, received_at=(FIRST + 660) * SECOND)
+
+    for end in (FIRST + 610, FIRST + 630):
+        assert promql(service, tenant, "irate(orders_total[5m])", end) == pytest.approx(20 / 60)
+        assert promql(service, tenant, "resets(orders_total[5m])", end) == 0
+
+
+def test_thousands_of_short_processes_are_rolled_up(service, tenant):
+    starts = [FIRST * SECOND + n * SECOND // 2 for n in range(7000)]
+    points = [number(n, at=start + n * SECOND // 10, started=start) for start in starts for n in (1, 2)]
+    feed(service, tenant, {"shop": [counter("orders", *points)]}, received_at=END * SECOND)
+
+    assert query(service, tenant, "orders", "increase") == 14_000
+    roll_up(service, tenant)
+    assert query(service, tenant, "orders", "increase") == 14_000
+
+
+def test_later_hours_roll_up_again_after_a_failure(service, tenant, monkeypatch):
+    orders = replicas("orders", range(180))
+    first, second = (counter("orders", *orders.sum.data_points[offset::2]) for offset in (0, 1))
+    feed(service, tenant, {"shop": [first]}, received_at=END * SECOND)
+    roll_up(service, tenant)
+    feed(service, tenant, {"shop": [counter("orders", *second.sum.data_points[:11])]}, received_at=END * SECOND)
+    with monkeypatch.context() as patch:
+        patch.setattr(writers, "REPEAT_LATER_HOURS", "SELECT throwIf(true)")
+        with pytest.raises(StoreError):
+            roll_up_again(service, tenant)
+    roll_up_again(service, tenant, steps=2)
+    last_hour = {"from": (FIRST + 2 * HOUR) * SECOND, "to": END * SECOND}
+
+    assert query(service, tenant, "orders", "increase", **last_hour) == 600
+    assert service.store.rows(f"SELECT max(last) AS top FROM metric_numbers_5m FINAL WHERE tenant = '{tenant}'") == [
+        {"top": 10}
+    ]

@@ -71,9 +71,7 @@ def describe_shared(metric: str, consequence: str) -> str:
 
 async def _find_in_points(reader: Reader, metric: Metric, ids: Collection[int], start: int, end: int) -> dict[int, int]:
     """Return the series that are shared in the part of a time range which is not rolled up."""
-    after = start // HOUR_MS * HOUR_MS
-    # A summary has no rollups.
-    after = after if metric.type == "summary" else await rolled_up_until(reader, HOUR_MS, after, _latest(reader))
+    after = await rolled_up_until(reader, HOUR_MS, start // HOUR_MS * HOUR_MS, _latest(reader))
     if after >= end:
         return {}
     table, of_series = POINT_TABLES[metric.type], f"{_OF_METRICS} AND series IN {{ids:Array(UInt64)}}"
