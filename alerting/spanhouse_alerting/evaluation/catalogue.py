@@ -33,17 +33,26 @@ _ACTIVE_SPANS = 5 * MINUTE_MS
 # Ids are hashes, so their sum changes when a series appears or disappears, but not with each point.
 _SERIES_VERSION = f"""
 SELECT count() AS rows, sumDistinct(series) AS of_recent,
+    sumDistinctIf(cityHash64(series, first_start, last_start), last_start > 0) AS starts,
     (SELECT sum(cityHash64(metric, type, unit, temporality, monotonic)) FROM {ALL_METRICS}) AS of_all
-FROM (SELECT series FROM metric_series WHERE tenant = {{tenant:String}} AND {HAS_POINTS} LIMIT {_MAX_VERSION_ROWS})
+FROM
+(
+    SELECT series, first_start, last_start FROM metric_series WHERE tenant = {{tenant:String}} AND {HAS_POINTS}
+    LIMIT {_MAX_VERSION_ROWS}
+)
 """
 
 
 @dataclass(frozen=True, slots=True)
 class SeriesVersion:
-    """A value that changes with the set of metrics, and of the series with points after `start`; None if unknown."""
+    """A value that changes with the set of metrics, and of the series with points after `start`; None if unknown.
+
+    starts: one that changes with their start times.
+    """
 
     value: Hashable
     start: int
+    starts: int = 0
 
 
 class Catalogue:
@@ -108,7 +117,7 @@ async def read_series_version(context: RequestContext) -> SeriesVersion:
     async def load() -> SeriesVersion:
         (row,) = await reader.rows(_SERIES_VERSION, points_from=points_from(reader, start))
         value = (row["of_all"], row["of_recent"]) if row["rows"] < _MAX_VERSION_ROWS else writes
-        return SeriesVersion(value, start)
+        return SeriesVersion(value, start, row["starts"])
 
     # With `tables`, an idle server would read again each minute. Series that expire have no recent points anyway.
     return await context.cache.read("series version", load, version=writes)

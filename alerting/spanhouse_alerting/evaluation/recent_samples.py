@@ -14,9 +14,11 @@ from spanhouse_query.interface.metric_sources import (
     PointEvaluation,
     StoredMetrics,
     read_identities,
+    set_shared_since,
 )
 from spanhouse_query.interface.promql import EventLoopCaller, run_in_worker
 from spanhouse_query.interface.series import (
+    METRIC_NAME,
     SERVICE_LABEL,
     Budget,
     Matrix,
@@ -42,14 +44,20 @@ _BYTES_PER_SERIES, _BYTES_PER_SAMPLE = 600, 32
 
 @dataclass(frozen=True, slots=True)
 class _RecentSamples:
-    """The samples of some series in the range (after, until]."""
+    """The samples of some series in the range (after, until].
+
+    shared_names: the metrics that are left out, because each function merges the points of their writers differently.
+    """
 
     after: int
     until: int
-    numbers: LabeledSamples
+    numbers: LabeledSamples | None
+    shared_names: frozenset[str]
 
     @property
     def nbytes(self) -> int:
+        if self.numbers is None:
+            return _BYTES_PER_SERIES
         return _BYTES_PER_SERIES * len(self.numbers.labels) + _BYTES_PER_SAMPLE * self.numbers.samples.ts.size
 
 
@@ -69,15 +77,19 @@ def select_small_batches(reads: Iterable[Read], catalogue: Catalogue, now: int) 
     return [batch for batch in batches.values() if is_small(batch)]
 
 
-async def evaluate_from_samples(context: RequestContext, catalogue: Catalogue, reads: Sequence[Read]) -> list[Matrix]:
-    """Return the result of each read."""
-    if (numbers := await _read_samples(context, catalogue, reads)) is None:
-        return [Matrix.empty(1)] * len(reads)
+async def evaluate_from_samples(
+    context: RequestContext, catalogue: Catalogue, reads: Sequence[Read]
+) -> dict[Read, Matrix]:
+    """Return the result of each read, except for metrics with a series that several processes write."""
+    recent = await _read_samples(context, catalogue, reads)
+    reads = [read for read in reads if read.selector.metric_name not in recent.shared_names]
+    if (numbers := recent.numbers) is None:
+        return dict.fromkeys(reads, Matrix.empty(1))
 
-    def evaluate(call: EventLoopCaller) -> list[Matrix]:
+    def evaluate(call: EventLoopCaller) -> dict[Read, Matrix]:
         index = LabelIndex(numbers.labels, filter_in_worker(context.reader, call))
         matrices = {query: _apply(query, numbers) for query in {read.query for read in reads}}
-        return [index.select(matrices[read.query], read.selector, read.grouping).drop_empty() for read in reads]
+        return {read: index.select(matrices[read.query], read.selector, read.grouping).drop_empty() for read in reads}
 
     return await run_in_worker(evaluate)
 
@@ -91,7 +103,7 @@ def _apply(query: WindowQuery, numbers: LabeledSamples) -> Matrix:
     return Matrix(numbers.labels, *result)
 
 
-async def _read_samples(context: RequestContext, catalogue: Catalogue, reads: Sequence[Read]) -> LabeledSamples | None:
+async def _read_samples(context: RequestContext, catalogue: Catalogue, reads: Sequence[Read]) -> _RecentSamples:
     reader, now = context.reader, context.reader.now // MILLISECOND_NS
     names, labels = sorted({read.selector.metric_name for read in reads}), named_labels(reads[0].selector)
     parts = tuple(part for name in names for part in catalogue.parts[name])
@@ -99,15 +111,16 @@ async def _read_samples(context: RequestContext, catalogue: Catalogue, reads: Se
     writes = reader.store.write_count("metric_numbers", "metric_series", "resources")
     known = None if writes is None else context.cache.get(key, _RecentSamples, writes)
     if known and known.after <= after and now <= known.until:
-        return known.numbers
+        return known
     selection = await _select(context, parts, labels)
-    if not selection.series:
-        return None
-    until = now if writes is None else now + _AHEAD
-    numbers = await PointEvaluation(reader, Budget()).read_numbers(selection.series, after, until, with_start_ts=True)
+    shared_names = frozenset(series.labels[METRIC_NAME] for series in selection.series if series.shared_since)
+    others = [series for series in selection.series if series.labels[METRIC_NAME] not in shared_names]
+    until, points = now if writes is None else now + _AHEAD, PointEvaluation(reader, Budget())
+    numbers = await points.read_numbers(others, after, until, with_start_ts=True) if others else None
+    recent = _RecentSamples(after, until, numbers, shared_names)
     if writes is not None:
-        context.cache.put(key, _RecentSamples(after, until, numbers), writes)
-    return numbers
+        context.cache.put(key, recent, writes)
+    return recent
 
 
 async def _select(context: RequestContext, parts: tuple[NamedPart, ...], labels: frozenset[str]) -> Selection:
@@ -115,12 +128,14 @@ async def _select(context: RequestContext, parts: tuple[NamedPart, ...], labels:
     # The catalogue is read once for a round, during which series may arrive or be recorded.
     identities = await read_identities(context.reader, context.cache)
     key, version = ("recent series", parts, labels, identities.digest), await read_series_version(context)
-    if version.value is not None and (known := context.cache.get(key, Selection, version.value)) is not None:
-        return known
-    source = StoredMetrics(context.reader, cache=context.cache, parts=parts)
-    selector, now = with_labels(Selector(names="prometheus"), labels), context.reader.now // MILLISECOND_NS
-    selection = await source.select(selector, min(version.start, now - RECENT), now)
-    # The labels of a series change when its resource is stored, and its service when spans claim its name.
-    if SERVICE_LABEL not in labels and all(series.resource for series in selection.series):
+    now = context.reader.now // MILLISECOND_NS
+    if version.value is None or (selection := context.cache.get(key, Selection, version.value)) is None:
+        source = StoredMetrics(context.reader, cache=context.cache, parts=parts)
+        selector = with_labels(Selector(names="prometheus"), labels)
+        selection = await source.select(selector, min(version.start, now - RECENT), now)
+        # The labels of a series change when its resource is stored, and its service when spans claim its name.
+        if version.value is None or SERVICE_LABEL in labels or not all(series.resource for series in selection.series):
+            return selection
         context.cache.put(key, selection, version.value)
-    return selection
+    # Any point can be the one that shows a second writer.
+    return await set_shared_since(context.reader, selection, now - RECENT, now, (version.value, version.starts))

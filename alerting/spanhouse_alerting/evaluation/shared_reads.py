@@ -116,7 +116,7 @@ class SharedReader:
         """Evaluate reads from their samples. After an error return nothing, so that other queries find its cause."""
         try:
             with self._queries.context(self._now) as context, anyio.fail_after(self._max_seconds * _SHARE_OF_TIMEOUT):
-                return dict(zip(reads, await evaluate_from_samples(context, self.catalogue, reads), strict=True))
+                return await evaluate_from_samples(context, self.catalogue, reads)
         except StoreUnavailable:
             raise
         except QUERY_ERRORS:

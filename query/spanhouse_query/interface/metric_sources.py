@@ -7,6 +7,7 @@ from spanhouse_query.metrics.clickhouse.matchers import filter_values, match_gro
 from spanhouse_query.metrics.clickhouse.points.evaluation import PointEvaluation
 from spanhouse_query.metrics.clickhouse.points.numbers import LabeledSamples
 from spanhouse_query.metrics.clickhouse.recent_series import ALL_METRICS, HAS_POINTS, points_from
+from spanhouse_query.metrics.clickhouse.shared_series import set_shared_since
 from spanhouse_query.metrics.clickhouse.tier_coverage import TierSlice, split_by_tier
 from spanhouse_query.metrics.from_spans import SpanMetrics, metrics_of
 from spanhouse_query.metrics.from_spans.connector import list_optional_labels, names_connector

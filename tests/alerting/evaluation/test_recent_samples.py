@@ -167,3 +167,21 @@ async def test_spans_are_not_read_for_a_window_after_the_last_one(scenario, stat
 
     insert(MINUTE // 2)
     assert await evaluate(scenario, calls) == [{(): 1}]
+
+
+async def test_second_writer_of_a_series_is_seen_at_once(scenario):
+    def export(start, lag, first):
+        times = [(NOW - age * MINUTE - lag) * 10**6 for age in reversed(range(10))]
+        values = [number(first + 10 * n, at=at, started=(NOW - start * MINUTE) * 10**6) for n, at in enumerate(times)]
+        store(scenario, counter("orders", *values))
+
+    async def results():
+        expressions = ["sum(increase(orders_total[5m]))", "sum(orders_total)", "sum(level)", "sum(attempts_total)"]
+        return [values[()] for values in await evaluate(scenario, expressions)]
+
+    store(scenario, gauge("level", *points("a", [3, 4]), unit=""), counter("attempts", *points("a", [5, 7])))
+    export(600, 1000, 100_000)
+    assert await results() == pytest.approx([50, 100_090, 4, 7])
+
+    export(30, 21_000, 5_000)
+    assert await results() == pytest.approx([100, 105_180, 4, 7])

@@ -39,11 +39,16 @@ class _Known:
 async def mark_shared(
     reader: Reader, selection: Selection, start: int, end: int, version: Hashable = None
 ) -> Selection:
+    """Do `set_shared_since`, and warn of the series whose writers cannot be told apart."""
+    await _warn_of_unknown_writers(reader, selection, end)
+    return await set_shared_since(reader, selection, start, end, version)
+
+
+async def set_shared_since(reader: Reader, selection: Selection, start: int, end: int, version: Hashable) -> Selection:
     """Set `shared_since` in the series that need it between two times in unix milliseconds.
 
     version: changes whenever one of their metrics gets a series or a start time, if the caller knows that.
     """
-    await _warn_of_unknown_writers(reader, selection, end)
     kinds = [kind for kind in selection.layout(None).kinds if kind[0].metric.type != "gauge"]
     if not kinds:
         return selection
