@@ -6,11 +6,12 @@ cumulative series add up their values too. *Levels* are the sums of the last val
     time         10:00:00   10:00:20   10:01:00   10:01:20
     writer A     100,000               100,010
     writer B                5,000                 5,030
-    increments                         10         30
+    increments   0          0          10         30
     levels       100,000    105,000    105,010    105,040
 
-The first point of a writer adds its value if the writer has only just started, and otherwise nothing. A point that was
-sent twice counts once, and different points with the same time are added.
+The first point of a writer adds its value if the writer has only just started, and otherwise 0. It is not left out,
+because the rollup of a late overlap must replace all earlier rows. A point that was sent twice counts once, and
+different points with the same time are added.
 """
 
 # ruff: noqa: S608 - only constants, numbers and conditions are inserted into statements
@@ -139,11 +140,11 @@ SELECT tenant, metric, series, {_instant("end")}, {_instant("end - 1")},
     {", ".join(f"new_{name}" for name in table.columns)}, 0::UInt32
 FROM
 (
-    WITH NOT ({self.is_delta}) AND old_at > 0 AND {table.continues} AS is_continued
+    WITH NOT ({self.is_delta}) AND (old_at > 0 OR NOT ({has_just_started})) AND {table.continues} AS is_continued
     SELECT tenant, metric, series, {sums},
         toInt64(at + 1 - row_number() OVER (PARTITION BY metric, series, at ORDER BY {table.layout} AS layout)) AS end
     FROM ({self._with_previous()})
-    WHERE at > greatest({self.after}, {self.since}) AND ({self.is_delta} OR old_at > 0 OR {has_just_started})
+    WHERE at > greatest({self.after}, {self.since})
     GROUP BY tenant, metric, series, at, layout
 )"""
 
@@ -163,11 +164,13 @@ FROM
 WHERE has_point AND time > greatest({self.after}, {self.since})"""
 
     def _with_previous(self) -> str:
+        """Return a query in which the first point of a writer has its own values as the previous ones, at time 0."""
         columns = _TABLES[self.table].columns
-        previous = ", ".join(f"lagInFrame({name}) OVER writer AS old_{name}" for name in ("at", *columns))
+        previous = ", ".join(f"lagInFrame({name}, 1, {name}) OVER writer AS old_{name}" for name in columns)
         has_value = "isFinite(value)" if self.table == "metric_numbers" else "NOT bitTest(flags, 0)"
         return f"""
-        SELECT *, {previous}, leadInFrame(at) OVER writer AS next_at, min(at) OVER (PARTITION BY series) AS earliest
+        SELECT *, {previous}, lagInFrame(at) OVER writer AS old_at, leadInFrame(at) OVER writer AS next_at,
+            min(at) OVER (PARTITION BY series) AS earliest
         FROM
         (
             SELECT DISTINCT tenant, metric, series, {_AT} AS at, toUnixTimestamp64Milli(started) AS start,

@@ -186,6 +186,18 @@ def test_late_writer_makes_later_hours_roll_up_again(service, tenant):
     assert query(service, tenant, "orders", "increase") == 1790 + 100
 
 
+def test_late_writer_replaces_the_rollup_of_a_first_point(service, tenant):
+    points = replicas("orders", range(30)).sum.data_points
+    # The first writer begins with the only point of the minutes 10 to 14.
+    first, second = points[28::2], [*points[1:18:2], *points[33::2]]
+    feed(service, tenant, {"shop": [counter("orders", *first)]}, received_at=END * SECOND)
+    roll_up(service, tenant)
+    feed(service, tenant, {"shop": [counter("orders", *second)]}, received_at=END * SECOND)
+    roll_up_again(service, tenant, steps=2)
+
+    assert query(service, tenant, "orders", "increase") == 150 + 290
+
+
 @pytest.mark.parametrize(
     "start_of",
     [
