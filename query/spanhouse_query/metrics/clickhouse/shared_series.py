@@ -61,8 +61,8 @@ async def set_shared_since(reader: Reader, selection: Selection, start: int, end
                 ids = series.ids if series.metric.is_delta else known.suspects.intersection(series.ids)
                 suspects[series.metric].update(ids)
     since = dict(known.shared_since)
-    for metric, ids in suspects.items():
-        if unrecorded := ids - since.keys():
+    for metric, own_ids in suspects.items():
+        if unrecorded := own_ids - since.keys():
             since |= await _find_in_points(reader, metric, unrecorded, start, end)
     return replace(selection, series=[_mark(series, since) for series in selection.series]) if since else selection
 
