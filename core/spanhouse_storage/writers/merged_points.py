@@ -6,11 +6,12 @@ cumulative series add up their values too. *Levels* are the sums of the last val
     time         10:00:00   10:00:20   10:01:00   10:01:20
     writer A     100,000               100,010
     writer B                5,000                 5,030
-    increments                         10         30
+    increments   0          0          10         30
     levels       100,000    105,000    105,010    105,040
 
-The first point of a writer adds its value if the writer has only just started, and otherwise nothing. A point that was
-sent twice counts once, and different points with the same time are added.
+The first point of a writer adds its value if the writer has only just started, and otherwise 0. It is not left out,
+because the rollup of a late overlap must replace all earlier rows. A point that was sent twice counts once, and
+different points with the same time are added.
 """
 
 # ruff: noqa: S608 - only constants, numbers and conditions are inserted into statements
@@ -28,6 +29,7 @@ _LONGEST_INTERVAL_MS = 15 * MINUTE_MS  # between the start of a writer and its f
 _STALENESS_MS = 5 * MINUTE_MS
 _NEVER = 4_102_444_800_000  # the year 2100
 _AT = "toUnixTimestamp64Milli(ts)"
+_HAS_JUST_STARTED = f"(start < at AND (start > earliest OR at - start <= {_LONGEST_INTERVAL_MS}))"
 
 
 @dataclass(frozen=True, slots=True)
@@ -147,7 +149,7 @@ FROM
         if({self.is_delta}, row_number() OVER boundary > 2 * sum(NOT is_end) OVER boundary, next_at = 0) AS is_last
     FROM ({self._with_previous()})
     ARRAY JOIN [false, true] AS is_end
-    WHERE at > {self.after} AND {self._has_increment}
+    WHERE at > {self.after} AND ({self.is_delta} OR old_at > 0 OR {_HAS_JUST_STARTED})
     WINDOW boundary AS (
         PARTITION BY series, if(is_end, at, at - length) ORDER BY is_end
         ROWS BETWEEN UNBOUNDED PRECEDING AND UNBOUNDED FOLLOWING)
@@ -156,12 +158,7 @@ WHERE is_end"""
 
     @property
     def _is_continued(self) -> str:
-        return f"NOT ({self.is_delta}) AND old_at > 0 AND {_TABLES[self.table].continues}"
-
-    @property
-    def _has_increment(self) -> str:
-        has_just_started = f"start < at AND (start > earliest OR at - start <= {_LONGEST_INTERVAL_MS})"
-        return f"({self.is_delta} OR old_at > 0 OR {has_just_started})"
+        return f"NOT ({self.is_delta}) AND (old_at > 0 OR NOT {_HAS_JUST_STARTED}) AND {_TABLES[self.table].continues}"
 
     def _increments(self) -> str:
         table = _TABLES[self.table]
@@ -176,7 +173,7 @@ FROM
     SELECT tenant, metric, series, {sums},
         toInt64(at + 1 - row_number() OVER (PARTITION BY metric, series, at ORDER BY {table.layout} AS layout)) AS end
     FROM ({self._with_previous()})
-    WHERE at > greatest({self.after}, {self.since}) AND {self._has_increment}
+    WHERE at > greatest({self.after}, {self.since})
     GROUP BY tenant, metric, series, at, layout
 )"""
 
@@ -196,11 +193,13 @@ FROM
 WHERE has_point AND time > greatest({self.after}, {self.since})"""
 
     def _with_previous(self) -> str:
+        """Return a query in which the first point of a writer has its own values as the previous ones, at time 0."""
         columns = _TABLES[self.table].columns
-        previous = ", ".join(f"lagInFrame({name}) OVER writer AS old_{name}" for name in ("at", *columns))
+        previous = ", ".join(f"lagInFrame({name}, 1, {name}) OVER writer AS old_{name}" for name in columns)
         has_value = "isFinite(value)" if self.table == "metric_numbers" else "NOT bitTest(flags, 0)"
         return f"""
-        SELECT *, {previous}, leadInFrame(at) OVER writer AS next_at, min(at) OVER (PARTITION BY series) AS earliest
+        SELECT *, {previous}, lagInFrame(at) OVER writer AS old_at, leadInFrame(at) OVER writer AS next_at,
+            min(at) OVER (PARTITION BY series) AS earliest
         FROM
         (
             SELECT DISTINCT tenant, metric, series, {_AT} AS at, toUnixTimestamp64Milli(started) AS start,

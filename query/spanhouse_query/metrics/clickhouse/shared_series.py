@@ -39,11 +39,16 @@ class _Known:
 async def mark_shared(
     reader: Reader, selection: Selection, start: int, end: int, version: Hashable = None
 ) -> Selection:
+    """Do `set_shared_since`, and warn of the series whose writers cannot be told apart."""
+    await _warn_of_unknown_writers(reader, selection, end)
+    return await set_shared_since(reader, selection, start, end, version)
+
+
+async def set_shared_since(reader: Reader, selection: Selection, start: int, end: int, version: Hashable) -> Selection:
     """Set `shared_since` in the series that need it between two times in unix milliseconds.
 
     version: changes whenever one of their metrics gets a series or a start time, if the caller knows that.
     """
-    await _warn_of_unknown_writers(reader, selection, end)
     kinds = [kind for kind in selection.layout(None).kinds if kind[0].metric.type != "gauge"]
     if not kinds:
         return selection
@@ -56,8 +61,8 @@ async def mark_shared(
                 ids = series.ids if series.metric.is_delta else known.suspects.intersection(series.ids)
                 suspects[series.metric].update(ids)
     since = dict(known.shared_since)
-    for metric, ids in suspects.items():
-        if unrecorded := ids - since.keys():
+    for metric, own_ids in suspects.items():
+        if unrecorded := own_ids - since.keys():
             since |= await _find_in_points(reader, metric, unrecorded, start, end)
     return replace(selection, series=[_mark(series, since) for series in selection.series]) if since else selection
 
@@ -71,9 +76,7 @@ def describe_shared(metric: str, consequence: str) -> str:
 
 async def _find_in_points(reader: Reader, metric: Metric, ids: Collection[int], start: int, end: int) -> dict[int, int]:
     """Return the series that are shared in the part of a time range which is not rolled up."""
-    after = start // HOUR_MS * HOUR_MS
-    # A summary has no rollups.
-    after = after if metric.type == "summary" else await rolled_up_until(reader, HOUR_MS, after, _latest(reader))
+    after = await rolled_up_until(reader, HOUR_MS, start // HOUR_MS * HOUR_MS, _latest(reader))
     if after >= end:
         return {}
     table, of_series = POINT_TABLES[metric.type], f"{_OF_METRICS} AND series IN {{ids:Array(UInt64)}}"
