@@ -242,7 +242,7 @@ def test_variable_with_several_values():
     conversion = convert(document(variables=[zone]))
     [variable] = conversion.dashboard.variables
     assert (variable.multi, variable.include_all, variable.default) == (True, False, "b")
-    assert conversion.notes == ["Variables start with the first of their selected values: “zone”."]
+    assert conversion.notes == ["Variables start with one value instead of their selection: “zone”."]
 
 
 def test_times_of_queries_are_kept():

@@ -169,6 +169,21 @@ def test_values_from_before_the_first_export_do_not_count(service, tenant):
     assert (finding["type"], finding["service"]) == ("missing_instance_id", "shop")
 
 
+@pytest.mark.parametrize(
+    ("offsets", "jitter", "is_shared"), [([1, 400], 5, True), ([1, 2000, 7000], 30, True), ([1], 3000, False)]
+)
+def test_rhythm_shows_several_writers_of_a_gauge(service, tenant, offsets, jitter, is_shared):
+    rng = random.Random(1)
+    times = [FIRST * 1000 + 10_000 * n + offset + rng.randrange(jitter) for n in range(15) for offset in offsets]
+    heap = gauge("heap", *(number(10, at=at * 10**6) for at in times))
+    feed(service, tenant, {"shop": [heap]}, received_at=(FIRST + 160) * SECOND)
+    window = {"from": FIRST * SECOND, "to": (FIRST + 160) * SECOND}
+
+    warnings = service.get("/api/v1/metrics/query", {"metric": "heap", **window}, tenant=tenant)["meta"]["warnings"]
+
+    assert ["service.instance.id" in warning for warning in warnings or []] == [True] * is_shared
+
+
 def test_writers_that_start_together_and_count_alike_add_up(service, tenant):
     starts = [FIRST * SECOND + lag * 10**6 for lag in (3, 5, 40)]
     points = [number(20 * n, at=start + 60 * n * SECOND, started=start) for start in starts for n in range(1, 5)]

@@ -171,8 +171,8 @@ class Variables:
             self._notes.changed("All accepts every value instead of the custom value for it", quote(name))
         # The saved value of a label is one of the system that the file comes from.
         default = selected if isinstance(values := source.get("values"), list) and selected in values else ""
-        if default and len(list(definition["current.value"])) > 1:
-            self._notes.changed("Variables start with the first of their selected values", quote(name))
+        if len(list(definition["current.value"])) > 1:
+            self._notes.changed("Variables start with one value instead of their selection", quote(name))
         fields = {"name": name, "title": definition["label"].text, "default": default}
         switches = {"include_all": bool(definition["includeAll"]), "multi": bool(definition["multi"])}
         self.converted[name] = Variable.model_validate(fields | switches | source)

@@ -1,6 +1,7 @@
 """Finds the resources that several processes have. Their gauges and equal deltas cannot be told apart.
 
-A few series of each resource are examined. If one of them has several writers, the others have too.
+A few series of each resource are examined. If one of them has several writers, the others have too. Without start
+times, the rhythm shows them: points at 0, 4, 10, 14, 20 and 24 seconds are those of two writers, each at 10 seconds.
 """
 
 from dataclasses import dataclass
@@ -27,18 +28,26 @@ GROUP BY series HAVING has_lives OR any(temporality) != 'cumulative'
 LIMIT 5 BY resource, has_lives, is_counter LIMIT 5000
 """
 _POINTS = "tenant = {tenant:String} AND metric IN {metrics:Array(String)} AND series IN {%s:Array(UInt64)} AND %s"
+_TIMES = "arraySlice(arraySort(groupArray(at)), -40)"
+# How much the time from one point to its n-th successor varies. Jitter does not shrink with n, but a rhythm does.
+_SPREADS = f"""arrayMap(n -> arrayReduce('stddevPop', arrayMap(
+    minus, arraySlice({_TIMES}, n + 1), arraySlice({_TIMES}, 1, -n))), range(1, least(9, intDiv(count(), 4) + 1)))"""
+# Times that are cut to whole seconds have a rhythm of their own.
+_IS_INTERLEAVED = f"""({_SPREADS} AS spreads)[1] > if(max(modulo(at, 1000)) = 0, 1000, 20)
+    AND arrayMin(spreads) < spreads[1] / 10"""
 # A sender repeats a request now and then, but not most of them.
-_REPEATED = """
+_REPEATED = f"""
 SELECT series FROM (
-    SELECT series, count() > 1 AS is_repeated, min(value) != max(value) AS differs FROM metric_numbers
-    WHERE %s AND isFinite(value) GROUP BY series, ts)
-GROUP BY series HAVING max(differs) OR sum(is_repeated) > greatest(2, count() / 2)
+    SELECT series, toUnixTimestamp64Milli(ts) AS at, count() > 1 AS is_repeated, min(value) != max(value) AS differs
+    FROM metric_numbers WHERE %s AND isFinite(value) GROUP BY series, ts)
+GROUP BY series HAVING max(differs) OR sum(is_repeated) > greatest(2, count() / 2) OR {_IS_INTERLEAVED}
 """
 _SERIES = f"""
 SELECT resource_id, any(service) AS name, groupUniqArrayIf(series, type = 'gauge' OR temporality = 'delta') AS ids
 {_RECENT} AND resource_id IN (
     SELECT resource_id {_RECENT} AND series IN (
-        SELECT series FROM metric_writers WHERE tenant = {{tenant:String}} UNION ALL %s UNION ALL SELECT series FROM (%s)))
+        SELECT series FROM metric_writers WHERE tenant = {{tenant:String}}
+        UNION ALL %s UNION ALL SELECT series FROM (%s)))
 GROUP BY resource_id
 """
 

@@ -69,7 +69,7 @@ async def set_shared_since(reader: Reader, selection: Selection, start: int, end
 
 def describe_shared(metric: str, consequence: str) -> str:
     return (
-        f"Several processes send {metric} with equal resources, {consequence}. Give each the resource attribute "
+        f"Several processes have the resource of {metric}, {consequence}. Give each the resource attribute "
         "service.instance.id."
     )
 
@@ -95,7 +95,7 @@ async def _warn_of_unknown_writers(reader: Reader, selection: Selection, end: in
     if not kinds or not (shared := (await find_shared_resources(reader, end)).series):
         return
     for metric in {series.metric for kind in kinds for series in kind if not shared.isdisjoint(series.ids)}:
-        consequence = "so their equal deltas count once" if metric.is_delta else "so its values replace each other"
+        consequence = "so their equal deltas count once" if metric.is_delta else "so their values replace each other"
         reader.warn(describe_shared(metric.name, consequence))
 
 
