@@ -40,6 +40,7 @@ _SERIES = f"""
 FROM metric_series WHERE {_SELECTED} AND last_seen >= fromUnixTimestamp64Milli({{since:Int64}} - 3600000, 'UTC')
 """
 _RESOURCES = f"SELECT DISTINCT resource_id {_SERIES}"
+_DELTAS = f"SELECT series {_SERIES} AND type = 'sum' AND temporality = 'delta'"
 _KEY = f"sign(amount) * (ceil(log2(abs(amount)) * {BUCKETS_PER_OCTAVE}) - 1 + {KEY_OFFSET})"
 
 
@@ -59,7 +60,7 @@ FROM
         series, {MINUTE_OF_POINT} AS minute, count() AS copies, max(if(isFinite(value), value, -inf)) AS amount
     FROM metric_numbers
     WHERE {_SELECTED} AND {TIME_RANGE} AND minute IN {{minutes:Array(Int64)}} {of_points}
-    GROUP BY series, ts
+    GROUP BY series, ts, if(series IN ({_DELTAS}), cityHash64(started, value), 0)
 ) AS p
 INNER JOIN
 (
@@ -94,7 +95,11 @@ def compile_patterns(patterns: Iterable[str]) -> str:
 
 
 class PointSource:
-    """Each point is a value of its group's histogram. Of points with the same series and time, the greatest counts."""
+    """Each point is a value of its group's histogram.
+
+    Of points with the same series and time, the greatest counts. But different deltas come from different writers, so
+    each of them counts.
+    """
 
     name = "points"
     max_inputs = 1_000_000

@@ -2,11 +2,12 @@
 
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence, Set
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from anyio import to_thread
 from spanhouse_query.interface.tenant_data import Reader
-from spanhouse_runtime.units import MINUTE_MS
+from spanhouse_runtime.units import HOUR_MS, MINUTE_MS
+from spanhouse_storage.writers.overlaps import overlapping_lives_sql
 
 from spanhouse_monitors.upstream.grouping import DEFAULT_ATTRIBUTES
 from spanhouse_monitors.upstream.increases import Increase, Row, compute_increase
@@ -33,6 +34,7 @@ _TABLES = {
 _RECENT_SERIES = """FROM metric_series
 WHERE tenant = {tenant:String} AND last_seen >= fromUnixTimestamp64Milli({since:Int64} - 3600000, 'UTC')"""
 _SELECTED = "metric IN {metrics:Array(String)}"
+_OF_IDS = "series IN {ids:Array(UInt64)}"
 
 
 class Series(NamedTuple):
@@ -81,18 +83,42 @@ class SampleReader:
     async def read_samples(self, reader: Reader, minutes: Collection[int], ids: Collection[int] = ()) -> list[Sample]:
         """Return the points of all series or of some, oldest first. `copies` says how often a point is stored."""
         selection = {"minutes": list(minutes), "since": min(minutes) - MINUTE_MS, "until": max(minutes)}
+        condition = "minute IN {minutes:Array(Int64)}" + (f" AND {_OF_IDS}" if ids else "")
+        return await self._read(reader, condition, selection | {"ids": list(ids)})
+
+    async def read_last_samples(self, reader: Reader, since: int, times: Mapping[int, int]) -> list[Sample]:
+        """Return the last point with each start time. times: up to when, by series."""
+        selection = {"ids": list(times), "times": list(times.values()), "since": since, "until": max(times.values())}
+        condition = f"{_OF_IDS} AND at <= {{times:Array(Int64)}}[indexOf({{ids:Array(UInt64)}}, series)]"
+        return await self._read(reader, condition, selection, "ORDER BY at DESC LIMIT 1 BY series, started_at")
+
+    async def find_overlaps(self, reader: Reader, minutes: Collection[int], ids: Collection[int]) -> set[int]:
+        """Return those of some cumulative series that several processes write within an hour of the minutes."""
+        selection = {"ids": list(ids), "since": min(minutes) - HOUR_MS, "until": max(minutes) + HOUR_MS}
+        shared: set[int] = set()
+        for kind, metrics in self._metrics.items():
+            table, _, has_value = _TABLES[kind]
+            condition = f"tenant = {{tenant:String}} AND {_SELECTED} AND {_OF_IDS} AND {TIME_RANGE} AND {has_value}"
+            rows = await reader.rows(overlapping_lives_sql(table, condition, "true"), selection, metrics=metrics)
+            shared.update(int(row["series"]) for row in rows)
+        return shared
+
+    async def _read(
+        self, reader: Reader, condition: str, selection: Mapping[str, Any], limit: str = ""
+    ) -> list[Sample]:
         samples = []
         for kind, metrics in self._metrics.items():
             sql = f"""
-            SELECT series, {MINUTE_OF_POINT} AS minute, toUnixTimestamp64Milli(ts) AS at,
-                toUnixTimestamp64Milli(started) AS started_at, {_TABLES[kind][1]},
-                count() OVER (PARTITION BY series, ts) AS copies
-            {self._points(kind)} AND minute IN {{minutes:Array(Int64)}}
-                {"AND series IN {ids:Array(UInt64)}" if ids else ""}
-            ORDER BY ts, {"value" if kind == "sum" else "count"}
-            LIMIT 1 BY series, ts"""
-            points = await reader.rows(sql, selection, metrics=metrics, ids=list(ids))
-            series = await self._read_series(reader, metrics, min(minutes)) if points else {}
+            SELECT * FROM
+            (
+                SELECT series, {MINUTE_OF_POINT} AS minute, toUnixTimestamp64Milli(ts) AS at,
+                    toUnixTimestamp64Milli(started) AS started_at, {_TABLES[kind][1]}, count() AS copies
+                {self._points(kind)} AND {condition}
+                GROUP BY ALL {limit}
+            )
+            ORDER BY at, {"amount" if kind == "sum" else "count"}, started_at"""
+            points = await reader.rows(sql, selection, metrics=metrics)
+            series = await self._read_series(reader, metrics, selection["since"] + MINUTE_MS) if points else {}
             # A point that is stored before its resource is not among the inputs, so its minute is read again.
             samples += [Sample(series[point["series"]], point) for point in points if point["series"] in series]
         return samples
