@@ -11,7 +11,14 @@ lazy from spanhouse_native import SuspectFinder
 
 from spanhouse_collector.exporter.canonical import canonicalize_request
 from spanhouse_collector.privacy.actions import create_hash
-from spanhouse_collector.privacy.credentials import KEYWORDS, SUSPECT, TOKEN, is_credential, mask_credentials
+from spanhouse_collector.privacy.credentials import (
+    KEYWORDS,
+    SUSPECT,
+    TOKEN,
+    is_credential,
+    is_credential_in_text,
+    mask_credentials,
+)
 from spanhouse_collector.privacy.messages import NODE_KEYS, read_value, write_value
 from spanhouse_collector.privacy.rewriting import Rewritten
 from spanhouse_collector.privacy.rules import CHECK_KEYS, Hits, Rules
@@ -66,7 +73,8 @@ class CredentialMask:
     def _mask(self, key: str, value: Any, is_label: bool = False) -> Any:
         if key in CHECK_KEYS or not self._covers(key):
             return value
-        result = self._value(key, value)
+        # The label `secret` has the name of one, as in `kube_secret_info`.
+        result = self._value("k8s.secret" if is_label and key == "secret" else key, value)
         if not (is_label or key in NODE_KEYS) or result is value or result == value:
             return result
         suffix = f"~{self._hash(value)}"
@@ -105,7 +113,7 @@ class CredentialMask:
         if isinstance(value, list):
             items = [self._value(name, item) for item in value]
             for index, (option, item) in enumerate(pairwise(value), 1):
-                if _is_option(option) and isinstance(item, str) and item[:1] != "-" and is_credential(option, item):
+                if _is_secret_argument(option, item):
                     items[index] = TOKEN
             return items
         if isinstance(value, bytes):
@@ -130,6 +138,10 @@ class CredentialMask:
 
 def _is_option(item: Any) -> bool:
     return isinstance(item, str) and item.startswith("--") and not item.startswith("--no-") and "=" not in item
+
+
+def _is_secret_argument(option: Any, item: Any) -> bool:
+    return _is_option(option) and isinstance(item, str) and item[:1] != "-" and is_credential_in_text(option, item)
 
 
 def _is_secret_value(label: str, key: str, item: Any) -> bool:

@@ -2,15 +2,17 @@
 
 This is the part of `scrub` that finds secrets, but it must leave all that is harmless. So a name only says how much a
 value must look like a credential: `password=winter` is one, `token=winter` is not, but `token=winter26` is, and in
-prose only a random text is, as in `invalid token c8Hv52yMe0Ri74kD`.
+prose only a random text is, as in `invalid token c8Hv52yMe0Ri74kD`. Texts also have code and messages, such as
+`password="must be set"`. An attribute does not, so if its name is clear, the look of its value does not count.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import lru_cache, partial
 from string import ascii_letters, ascii_lowercase, ascii_uppercase
+from typing import TypeVar
 
 from .pairs import Change, change_pairs
 from .recognition import is_placeholder
@@ -18,6 +20,7 @@ from .scrubbing import UNPAIRED_SECRETS, change_strings, replace_tokens
 
 Test = Callable[[str], bool]
 Exemption = Callable[[str, str], bool]
+_T = TypeVar("_T")
 
 TOKEN = "[token]"  # noqa: S105
 _MAX_NAME_LENGTH = 64  # of the end of a name, which says what its value is
@@ -35,7 +38,7 @@ _WEBHOOK = r"slack\.com/services/\w+/\w+/|\.com/api/webhooks/\d+/|telegram\.org/
 KEYWORDS = [
     "token|secret|pass|pwd|cookie|auth|credential|jwt|bearer|basic|eyj|identified|sessid|spanhouse_|thin:"
     "|key|code=|sig=|signature|session=|sessionid|sid=|ticket=|otp=|appid=|samlresponse"
-    r"|slack\.com/|/webhooks/|telegram\.org/|curl |mysql -|mysqldump -"
+    r"|slack\.com/|/webhooks/|telegram\.org/|curl | -p"
     rf"|@tcp|@unix|:\\/|:\\\\|\\u00[34]|{_VENDOR}",
     r"://[^\s@]*@",  # by itself, because the search is much faster for plain texts
 ]
@@ -43,7 +46,7 @@ KEYWORDS = [
 SUSPECT = "|".join(
     (
         # In protobuf, 0x12 follows the key of an attribute, and 0x0A is the tag of that key.
-        rf"""(?:{_NAME})(?:[._]value)?(?:[\x12\x1b>]|\\u001b|%3d|%5d|\\*["'`\]]? *[=:]|',)""",
+        rf"""(?:{_NAME})(?:[._]value)?(?:\]?\x12|[\x1b>]|\\u001b|%3d|%5d|\\*["'`\]]? *[=:]|',)""",
         r"""(?:pass|auth)(?:\x12|(?: *=|\\*["'] *:) *[^\s,]{6}|:[a-z][^\s,]{5})|--[\w-]*(?:pass|auth)\b""",
         rf"(?s:^\x12.*(?:{_NAME}|pass|auth))|cookies(?:\.|\x12)",
         rf"""(?:{_NAME}) +(?:is \S{{6}}|[^\s/]\S{{{_MIN_TOKEN_LENGTH - 1}}})|--[\w-]*(?:{_NAME}|signature)""",
@@ -51,19 +54,38 @@ SUSPECT = "|".join(
         r":\\*/\\*/[^\s@]*@|@(?:tcp|unix)\(|:thin:|\\u00(?:3d|40)",
         rf"(?:bearer|basic)(?:\s|\\[nt])+[\w.~+/=-]{{8}}|eyj[\w-]{{8,}}\.|(?:{_VENDOR}|spanhouse_)[\w-]{{20}}",
         _WEBHOOK,
-        r"curl .*(?:-u|-user)[ =]|mysql(?:dump)? (?:-.* )?-p",
+        r"curl (?:.* )?-(?:[a-z]{0,4}u|-user|-proxy-user)|mysql(?:dump)? (?:.* )?-p",
         rf"""(?:{_NAME}|pass|auth)(?:\\*["'],\s*\\*["']|(?s:\n.{{1,3}}\n\x05))value""",
         r"(?:password|identified(?: with \w+)? by) '|signature',|private key-",
         r"""(?s:^.{0,8}|\x12.{2,7}|["\n]|\\n|\d )auth [^\s"]+(?: [^\s"]+)?(?:$|["\\\r\n\x12])""",
     )
 )
 
-# Flags, counts, states, what another program has masked, and the message of a form about its field.
+# Empty values, flags, and what another program has masked.
+_BLANK = (
+    r"""[\s*•#?.…"'()<>\[\]{}_-]*|(?:\[token\]|\*\*\*)?~[0-9a-f]{16}|[\[<](?:password|token)[\]>]"""
+    r"|true|false|yes|no|on|off|0|1|null|<?nil>?|none|undefined"
+    r"|(?:bearer |basic )?(?:\W*(?:redacted|filtered|hidden|masked|scrubbed|x{3,})\W*|\[token\]|\*+)"
+)
+_STATE = r"unknown|empty|missing|(?:not |un)?set|required|invalid|expired|ok|(?:en|dis)abled|\$\{\w+\}"
+_MEASUREMENT = r"\d{1,3}|\d+\.\d+(?:m?s)?"
+# The type of a request to Kafka, or the name of a variable.
+_CONSTANT = "[A-Z]{2,13}(?:_[A-Z]{2,13})+|PRODUCE|FETCH|METADATA|HEARTBEAT|VOTE|ENVELOPE"
+# The first pattern that matches the last words of an attribute's name gives the only values that are no credentials.
+# With None and for other names, a value is judged as in a text.
+_CLEAR_NAMES = (
+    (rf"\b(?:headers?|metadata) .*(?:authorization|cookie|api ?key|{_ISSUED})", _BLANK),
+    (r"\b(?:errors?|validation) .*", None),  # the messages of a form about its fields
+    (r"^(?:old)?pwd", f"{_BLANK}|{_STATE}|/.*"),
+    (f"{_PASSWORD}|(?:api|app|client) ?secret", f"{_BLANK}|{_STATE}"),
+    (r"api ?key", f"{_BLANK}|{_STATE}|{_MEASUREMENT}|(?-i:{_CONSTANT})"),
+    (_ISSUED, f"{_BLANK}|{_STATE}|{_MEASUREMENT}"),
+    (r"\b(?:k8s|kube|kubernetes|tls|pull|vault|secrets ?manager)\b.*", None),  # the name of a stored secret
+    (r"secret(?: ?(?:access ?)?key)?", f"{_BLANK}|{_STATE}"),
+)
+# In a text, the same can be among punctuation, and a value can be the message of a form about its field.
 _NO_VALUE = re.compile(
-    r"""[\s*•#?.…"'()<>\[\]{}_-]*"""
-    r"|\W*(?:true|false|yes|no|on|off|null|nil|none|undefined|unknown|empty|missing|(?:not |un)?set|required|invalid"
-    r"|expired|ok|(?:en|dis)abled|redacted|filtered|hidden|masked|scrubbed|token|x{3,}|\d{1,3}|\d+\.\d+(?:m?s)?)\W*"
-    r"|(?:\[token\]|\*\*\*)~[0-9a-f]{16}"
+    rf"{_BLANK}|\W*(?:true|false|yes|no|on|off|null|nil|none|undefined|token|{_STATE}|{_MEASUREMENT})\W*"
     r"|\W{0,8}(?:(?:this|the|your) [\w ]{0,32} |[\w ]{0,32}(?:password|token|secret|key)s?:? )?"
     r"(?:must|should|cannot|can't|is|does not|too) .{0,128}",
     re.IGNORECASE,
@@ -80,13 +102,21 @@ _URL_PASSWORD = re.compile(
 # In these URLs, a password can look like a port and a path. After a port, an @ can only be in a parameter.
 _SERVER_PASSWORD = re.compile(
     r'\b(?:postgres|mysql|mariadb|mongodb|redis|amqp|mssql|oracle|clickhouse|nats|smtp)[\w+]{0,16}://[^/\s:"\[@]{0,256}:'
-    r'(?!\d+[/?,;][^\s"@]{0,256}=[^=@])(?P<value>[^\s"@]{1,256})(?=@)'
+    r'(?!\d+[/?,;][^\s"@]{0,256}=[^=@])(?P<value>[^\s"@]{1,256}(?:@[\w/+.~%!$*-]{0,64}){0,8})(?=@)'
 )
 _DSN_PASSWORD = re.compile(r'(?<![\w.-])[\w.-]{1,64}:(?P<value>[^\s:"]{1,256})(?=@(?:tcp|unix)\()')
-_COMMAND_PASSWORD = re.compile(
-    r"""(?:\bcurl (?:[^\n|;&]{0,512}? )?(?:-u|-U|--user|--proxy-user)[ =]['"]?[^\s:'"]{0,256}:"""
-    r"""|\bmysql(?:dump)? (?:-[^\n|;&]{0,512}? )?-p['"]?)(?P<value>(?!\$[A-Z_{(]|\d+:\d)[^\s'"\\]{1,256})"""
-)
+_CURL = r"\bcurl (?:[^\n|;&]{0,512}? )?(?:-[fiksvLS]{0,4}[uU][ =]?|--(?:proxy-)?user[ =])"
+_USER = r"""[^\s:'"\\]{0,256}:"""
+# The names of a database and its tables can come first. Only the option for a user or a host tells them from prose.
+_MYSQL = r"\bmysql(?:dump)? (?:(?:\w[\w-]{0,63} ){1,4}(?=(?:-[^\n|;&]{0,512}? )?--?[uh]))?(?:-[^\n|;&]{0,512}? )?-p"
+_QUOTE = r"""(?P<quote>\\?['"])(?![\s,}\]])"""  # not the end of a string around the command
+_COMMAND_PASSWORDS = [
+    re.compile(
+        start + r"(?!\$[A-Z_{(]|\d+:\d)"
+        r"""(?P<value>(?(quote)(?:(?!(?P=quote)).){1,256}(?=(?P=quote))|(?!))|[^\s'"\\]{1,256})"""
+    )
+    for start in (f"{_CURL}{_QUOTE}{_USER}", f"{_CURL}{_USER}(?:{_QUOTE})?", f"{_MYSQL}(?:{_QUOTE})?")
+]
 # As Kubernetes lists the variables of a container, and HAR the headers of a request.
 _NAME_AND_VALUE = re.compile(
     r"""(?P<quote>["'])(?:name|key)(?P=quote): ?(?P=quote)(?P<name>[\w.-]{1,128})(?P=quote),\s{0,64}"""
@@ -120,18 +150,31 @@ def mask_credentials(text: str, is_exempt: Exemption = lambda name, value: False
 
 
 def is_credential(name: str, value: str) -> bool:
-    """Return whether the whole value of an attribute, member or pair is a credential."""
+    """Return whether the whole value of an attribute or of a member of a map is a credential."""
+    harmless = _select_harmless_values(name[-_MAX_NAME_LENGTH:])
+    return is_credential_in_text(name, value) if harmless is None else not harmless.fullmatch(value)
+
+
+def is_credential_in_text(name: str, value: str) -> bool:
+    """Return whether the value of a pair in a text or of an option in a command is a credential."""
     test = _select_test(name[-_MAX_NAME_LENGTH:])
     return test is not None and not _stands_for_value(value) and test(value)
 
 
 @lru_cache(maxsize=4096)
+def _select_harmless_values(name: str) -> re.Pattern[str] | None:
+    pattern = _select_test(name) and _look_up(name, _CLEAR_NAMES)
+    return re.compile(pattern, re.IGNORECASE) if pattern else None
+
+
+@lru_cache(maxsize=4096)
 def _select_test(name: str) -> Test | None:
+    return _look_up(name, _TESTS)
+
+
+def _look_up(name: str, table: Iterable[tuple[str, _T | None]]) -> _T | None:
     words = re.sub(r"[\W_]+|(?<=[a-z])(?=[A-Z])", " ", name).lower().strip().removesuffix(" value")
-    for pattern, test in _TESTS:
-        if re.search(f"(?:{pattern})$", words):
-            return test
-    return None
+    return next((entry for pattern, entry in table if re.search(f"(?:{pattern})$", words)), None)
 
 
 def _stands_for_value(value: str) -> bool:
@@ -154,7 +197,7 @@ _TESTS: tuple[tuple[str, Test | None], ...] = (
     (r"(?:page|next|pagination|continuation|resume|sync|cancellation|idempotency|request|lock|fencing) ?token", None),
     (r"\b(?:first|last|per|output|input) token", None),
     (r"^(?:old)?pwd", lambda value: not value.startswith("/")),  # also the working directory
-    (r"api ?key", lambda value: not re.fullmatch("[A-Z_]+", value)),  # also the type of a request to Kafka
+    (r"api ?key", lambda value: not re.fullmatch(_CONSTANT, value)),
     (f"{_PASSWORD}|{_ISSUED}", bool),
     (r"authorization", lambda value: " " in value or _is_more_than_words(value)),
     (r"cookies?", lambda value: "=" in value or _is_more_than_words(value)),
@@ -173,7 +216,8 @@ def _mask_text(text: str, is_exempt: Exemption) -> str:
         text = _URL_PASSWORD.sub(lambda match: match[0] if _is_path(match["value"]) else _mask_password(match), text)
         text = _DSN_PASSWORD.sub(_mask_password, text)
     if "curl " in text or "mysql" in text:
-        text = _COMMAND_PASSWORD.sub(_mask_password, text)
+        for pattern in _COMMAND_PASSWORDS:
+            text = pattern.sub(_mask_password, text)
     return _mask_pairs(_mask_after_names(text), is_exempt)
 
 
@@ -211,7 +255,7 @@ def _mask_after_names(text: str) -> str:
         before = text[max(0, name_end.start() - _MAX_NAME_LENGTH) : name_end.start()]
         name = before.removeprefix(before.rstrip(_NAME_CHARACTERS)) + name_end[0]
         value = match[match.lastindex or 0]
-        if (match.re is _OTHER_VALUE or _is_credential_in_prose(name, match)) and is_credential(name, value):
+        if (match.re is _OTHER_VALUE or _is_credential_in_prose(name, match)) and is_credential_in_text(name, value):
             parts += text[copy_start : match.end() - len(value)], TOKEN
             copy_start = match.end()
     return "".join(parts) + text[copy_start:]
@@ -228,7 +272,7 @@ def _is_credential_in_prose(name: str, match: re.Match[str]) -> bool:
 
 def _mask_pairs(text: str, is_exempt: Exemption) -> str:
     def mask(name: str, value: object) -> object:
-        return TOKEN if is_credential(name, str(value)) and not is_exempt(name, str(value)) else value
+        return TOKEN if is_credential_in_text(name, str(value)) and not is_exempt(name, str(value)) else value
 
     def find_change(name: str) -> tuple[Change, bool] | None:
         return (partial(mask, name), True) if _select_test(name[-_MAX_NAME_LENGTH:]) else None

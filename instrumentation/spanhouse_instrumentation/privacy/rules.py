@@ -23,6 +23,7 @@ MASK_SECRETS = "mask_secrets"  # the name of the default rules for credentials a
 
 _MAX_CACHED_KEYS = 10_000  # programs have some hundred
 _MATCH_NOTHING = "(?!)"
+_MAX_INTEGER_BITS = 4096  # `str` refuses much larger ones
 _MAX_DEPTH = 32  # of nested values; deeper ones are masked
 
 
@@ -160,6 +161,8 @@ class Rules:
 
 
 def _is_secret(key: str, value: Any) -> bool:
+    if type(value) is int:
+        return value.bit_length() <= _MAX_INTEGER_BITS and is_credential(key, str(value))
     text = value.decode("latin-1") if isinstance(value, bytes) else value
     return isinstance(text, str) and is_credential(key, text)
 

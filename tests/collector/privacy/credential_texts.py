@@ -1,4 +1,4 @@
-"""Texts with a credential in place of `§`, and texts that only resemble them."""
+"""Texts with a credential in place of `§`, attributes that are one, and others that only resemble them."""
 
 WITH_CREDENTIAL = [
     *["postgres://al:§@db:5432/shop", "redis://:§@cache", "amqp://al@shop:§@mq/", "al:§@tcp(db:3306)/shop"],
@@ -18,6 +18,7 @@ WITH_CREDENTIAL = [
     *["cannot use ghp_§", "Incorrect key provided: sk-proj-§.", "jwt eyJhbGciOiJIUzI1NiJ9.§.c2ln has expired"],
     *["https://hooks.slack.com/services/T000/B000/§", "POST https://api.telegram.org/bot123:§/sendMessage"],
     *["curl -s -u al:§ https://a.example", "curl --user 'al:§'", "mysql -uroot -p§ shop", "mysqldump -p§"],
+    *["mysql shop -uroot -p§", "mysqldump shop orders -p§ -h db", "curl -ual:§", "curl -su al:§", "curl -u al:'§'"],
     *['{"env":[{"name":"DB_PASSWORD","value":"§"}]}', "[{'key': 'X-Api-Key', 'value': '§'}]"],
     r'{"log":"{\"name\":\"DB_PASSWORD\",\"value\":\"§\"}\n"}',
 ]
@@ -25,6 +26,7 @@ HARMLESS = [
     "Server={server};Pwd={password};Uid={0}",
     *["use --password to sign in", "--api-key must not be empty", "option --token requires an argument"],
     *["curl -u al https://a.example:8443", "curl -u al:$PASSWORD", "mysql -uroot -p shop", "mysql -h db -P3306"],
+    *['{"command":"mysql -uroot -p","user":"al"}', "started mysql exporter -port=9104", "Client(api_key=OPENAI_KEY)"],
     *["curl -s a.example | docker run -u 1000:1000 cart", "docker run --name mysql -p3306:3306 mysql"],
     *['{"name":"LOG_LEVEL","value":"debug"}', '{"name":"password","valueFrom":"a"}', '{"key":"token","value":"ETH"}'],
     *["user_id=4711 al@shop.example 203.0.113.9 4111 1111 1111 1111", "trace_id=4bf92f3577b34da6a3ce929d0e0e4736"],
@@ -46,4 +48,26 @@ HARMLESS = [
     *["signature=(Ljava/lang/String;)V", "task-0af7651916cd43dd8448eb211c80319c", "authorization=denied"],
     *["WHERE api_key = md5($1)", "password = forms.CharField(", "password=auth_info[2]", "  password=password,"],
     '{"arn":"arn:aws:secretsmanager:eu-west-1:123456789012:secret:shop-a1B2c3"}',
+]
+# No part of the password may remain.
+WITH_DIVIDED_PASSWORD = [
+    *[(template, "cold winter") for template in ('curl -u "al:§" -s', "curl -u al:'§' -s", "mysql -p'§' shop")],
+    (r'msg="curl -u \"al:§\"" a="b"', "cold winter"),
+    *[("postgres://al:§@db/shop?user=al@shop", password) for password in ("x@ee5/x", "cold@ee5/winter")],
+]
+CREDENTIAL_ATTRIBUTES = [
+    *[("api_key", "ABCDEFGHIJKLMNOPQRSTUV"), ("http.request.header.x-api-key", "ABCDEFGHIJ")],
+    *[("http.request.header.authorization", value) for value in ("hunter", "invalid", "123")],
+    *[("http.request.header.cookie", "abcdef"), ("rpc.grpc.request.metadata.authorization", "hunter")],
+    *[("secret", "correct-horse-battery"), ("webhook.secret", "winter"), ("SECRET_KEY", "winter")],
+    *[("password", value) for value in ("123", "1.5", "self.made", "fun(ny)", "$ECRET", "yes!", 482913, 471)],
+    *[("user.password", "must be fun"), ("user[password]", "winter")],
+]
+HARMLESS_ATTRIBUTES = [
+    *[("api_key", value) for value in ("FETCH", "OFFSET_COMMIT", "LIST_PARTITION_REASSIGNMENTS", 18, "missing")],
+    *[("password", value) for value in ("", "***", "[FILTERED]", "<redacted>", "[password]", "?", "${DB_PASSWORD}")],
+    *[("http.request.header.authorization", value) for value in ("", "REDACTED", "[token]", "Bearer ***")],
+    *[("has_password", value) for value in (True, False, "true", 0, 1)],
+    *[("gen_ai.usage.input_tokens", 482913), ("max_token", 4096), ("password.length", 12), ("PWD", "/srv/shop")],
+    *[("k8s.secret", "db-credentials"), ("authorization", "denied"), ("form.errors.password", "must be longer")],
 ]

@@ -7,7 +7,13 @@ from spanhouse_collector.privacy.alerts import censor_alert
 from spanhouse_collector.privacy.policy import PrivacyPolicy
 from spanhouse_collector.signals import METRICS, TRACES
 
-from tests.collector.privacy.credential_texts import HARMLESS, WITH_CREDENTIAL
+from tests.collector.privacy.credential_texts import (
+    CREDENTIAL_ATTRIBUTES,
+    HARMLESS,
+    HARMLESS_ATTRIBUTES,
+    WITH_CREDENTIAL,
+    WITH_DIVIDED_PASSWORD,
+)
 from tests.collector.privacy.otlp_values import (
     KEY,
     decode_attributes,
@@ -97,6 +103,32 @@ def test_names_of_attributes_tell_credentials_from_other_values(mask):
     }
 
 
+@pytest.mark.parametrize(("key", "value"), CREDENTIAL_ATTRIBUTES)
+def test_attribute_with_a_clear_name_is_masked_whatever_it_looks_like(mask, key, value):
+    assert rewrite_attributes(mask, {key: value}) == {key: "[token]"}
+    assert rewrite_attributes(mask, {key: [value]}) == {key: ["[token]"]}
+    assert rewrite_body(mask, {key: value}) == {key: "[token]"}
+
+
+@pytest.mark.parametrize(("key", "value"), HARMLESS_ATTRIBUTES)
+def test_harmless_attribute_stays(mask, key, value):
+    assert rewrite_attributes(mask, {key: value}) == {key: value}
+
+
+def test_label_may_name_a_secret_of_kubernetes(mask):
+    points = [{"attributes": encode_attributes({"secret": value})} for value in ("db-credentials", SECRET)]
+    metrics = [{"name": "kube_secret_info", "gauge": {"data_points": points}}]
+    request = METRICS.request_type(resource_metrics=[{"scope_metrics": [{"metrics": metrics}]}])
+    (metric,) = rewrite(mask, METRICS, request).resource_metrics[0].scope_metrics[0].metrics
+    labels = [decode_attributes(point.attributes)["secret"] for point in metric.gauge.data_points]
+    assert [label.partition("~")[0] for label in labels] == ["db-credentials", "[token]"]
+
+
+@pytest.mark.parametrize(("template", "password"), WITH_DIVIDED_PASSWORD)
+def test_separator_does_not_end_a_password(mask, template, password):
+    assert rewrite_everywhere(mask, template.replace("§", password)) == {template.replace("§", "[password]")}
+
+
 def test_member_of_a_map_may_name_its_value(mask):
     def listed(password):
         return {"env": [{"name": "DB_PASSWORD", "value": password}, {"name": "DB_USER", "value": "al"}]}
@@ -178,7 +210,8 @@ def test_received_alerts_lose_credentials_and_stay_apart():
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "unit", ["token", "token ", "token:", "token=[", "://a:", "a@", "password>", "sk-", "?key=", "Aa"]
+    "unit",
+    ["token", "token ", "token:", "token=[", "://a:", "a@", "password>", "sk-", "?key=", "Aa", "mysql a -", "curl -u'"],
 )
 def test_long_texts_are_searched_in_linear_time(mask, unit):
     # Quadratic time would exceed the timeout of the test.

@@ -4,6 +4,8 @@ import pytest
 from spanhouse_instrumentation.privacy.setup import create_censor
 from spanhouse_instrumentation.settings import Settings
 
+from tests.collector.privacy.credential_texts import CREDENTIAL_ATTRIBUTES, HARMLESS_ATTRIBUTES, WITH_DIVIDED_PASSWORD
+
 SECRET = "Fy72cVq0Lm4f1c9a7e2b6d8c"
 censor = create_censor(Settings())
 
@@ -87,6 +89,8 @@ def test_messages_lose_the_values_of_statements(template, replacement):
         ("cannot connect to postgres://{}@db/shop", "REDACTED:REDACTED"),
         ("host=db password={} user=al", "[token]"),
         ("curl -u al:{} https://shop.example", "[password]"),
+        ("curl -ual:{}", "[password]"),
+        ("mysql shop -uroot -p{}", "[password]"),
         ("refused Authorization: Bearer {}", "[token]"),
         ("invalid {{'user': 'al', 'password': '{}'}}", "[token]"),
         ('{{"access_token": "{}", "token": "BTC"}}', "[token]"),
@@ -173,3 +177,19 @@ def test_password_with_a_slash_or_a_space_is_masked_completely(text):
 @pytest.mark.parametrize(("name", "secret"), [("password: ", "Tr0ub4dor&3"), ("DB_PASS=", "hunter2x")])
 def test_credentials_that_the_server_masks_are_not_sent(name, secret):
     assert censor.text(f"login with {name}{secret} failed") == f"login with {name}[token] failed"
+
+
+@pytest.mark.parametrize(("key", "value"), CREDENTIAL_ATTRIBUTES)
+def test_attribute_with_a_clear_name_is_masked_whatever_it_looks_like(key, value):
+    assert (censor.attribute(key, value), censor.attribute(key, [value])) == ("***", ("***",))
+
+
+@pytest.mark.parametrize(("key", "value"), HARMLESS_ATTRIBUTES)
+def test_harmless_attribute_stays(key, value):
+    assert censor.attribute(key, value) == value
+
+
+@pytest.mark.parametrize(("template", "password"), WITH_DIVIDED_PASSWORD)
+def test_separator_does_not_end_a_password(template, password):
+    expected = template.replace("§", "[password]").replace("://al:", "://REDACTED:")
+    assert censor.text(template.replace("§", password)) == expected
