@@ -121,7 +121,7 @@ async def test_item_around_the_limits_is_stored_or_reported(start, store, signal
             assert LIMIT // 2 < len(stored) <= LIMIT, name
             assert re.search(rb"(?s)^.{,40}first.*bytes left out.*last$", stored), name
             assert not value.HasField("array_value") or ArrayValue.FromString(stored).values, name
-    assert outcomes == {"whole", "shortened", "rejected"}
+    assert outcomes == {"whole", "shortened", *(["rejected"] if signal is not TRACES else [])}  # old spans are archived
 
 
 async def test_large_map_keeps_its_first_and_last_entries(start, store):

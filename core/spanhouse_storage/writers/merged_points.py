@@ -151,7 +151,7 @@ FROM
     ARRAY JOIN [false, true] AS is_end
     WHERE at > {self.after} AND ({self.is_delta} OR old_at > 0 OR {_HAS_JUST_STARTED})
     WINDOW boundary AS (
-        PARTITION BY series, if(is_end, at, at - length) ORDER BY is_end
+        PARTITION BY series, if(is_end, at, at - length) ORDER BY is_end, length, increment
         ROWS BETWEEN UNBOUNDED PRECEDING AND UNBOUNDED FOLLOWING)
 )
 WHERE is_end"""

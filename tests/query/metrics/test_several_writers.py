@@ -196,8 +196,8 @@ def test_writers_that_start_together_and_count_alike_add_up(service, tenant):
 @pytest.mark.parametrize(("length", "step", "error"), [(1200, "25s", 1e-6), (DAY, "30m", 0.03)])
 def test_steady_writers_have_a_steady_rate(service, tenant, temporality, length, step, error):
     now, points = END + HOUR + 1867, []
-    for rate, interval, delay in ((1, 60, 0), (2, 60, 0), (4, 45, 25)):
-        times = range(END - 2 * HOUR, now - delay, interval)
+    for rate, interval, offset, delay in ((1, 60, 0, 0), (2, 60, 0, 0), (4, 45, 2, 25)):
+        times = range(END - 2 * HOUR + offset, now - delay, interval)
         for previous, at in pairwise(times):
             start = previous if temporality == DELTA else times[0] - rate
             points.append(number(rate * (at - start), at=at * SECOND, started=start * SECOND))

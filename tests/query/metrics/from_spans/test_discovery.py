@@ -78,6 +78,7 @@ def test_metadata_has_types_and_units(service, tenant):
         "spanhouse_service_requests_total": ("counter", ""),
         "spanhouse_service_request_client_errors_total": ("counter", ""),
         "spanhouse_service_request_seconds": ("histogram", "s"),
+        "spanhouse_service_request_failed_seconds": ("histogram", "s"),
         "spanhouse_service_spans_total": ("counter", ""),
         "spanhouse_service_span_seconds": ("histogram", "s"),
         "spanhouse_service_calls_total": ("counter", ""),
