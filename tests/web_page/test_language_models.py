@@ -65,7 +65,10 @@ def send_previous_conventions(server):
     records = [record(body, span=chat, event_name=f"gen_ai.{body['role']}.message") for body in MESSAGES]
     records.append(record(CHOICE, span=chat, attributes={"event.name": "gen_ai.choice"}))
     too_long = span("chat small", attributes={"gen_ai.prompt": json.dumps([MESSAGES[1], BEYOND_THE_LIMIT])})
-    server.export(request({"previous": [agent, chat], "too_long": [too_long]}))
+    server.export(request({"previous": [agent, chat]}))
+    body = request({"too_long": [too_long]}).SerializeToString()
+    status, answer = server.post("/v1/traces", body, {"content-type": "application/x-protobuf"})
+    assert (status, b"stored in part" in answer) == (200, True)
     server.export(logs_request({"previous": records}))
 
 

@@ -9,7 +9,7 @@ from spanhouse_query.store_access.time_range import TimeRange
 
 _TEXT = (
     "Several processes send metrics with equal resources, which have no service.instance.id of their own. Their "
-    "counters add up, but their gauges replace each other, and equal deltas count once."
+    "gauges replace each other, equal deltas count once, and counters add up only if their start times differ."
 )
 
 

@@ -184,6 +184,17 @@ def test_rhythm_shows_several_writers_of_a_gauge(service, tenant, offsets, jitte
     assert ["service.instance.id" in warning for warning in warnings or []] == [True] * is_shared
 
 
+def test_writers_with_one_start_time_have_a_finding(service, tenant):
+    times = [(FIRST + 60 * n + offset) * SECOND for n in range(1, 9) for offset in (0, 7)]
+    points = [number(n * (1 + n % 2), at=at, started=FIRST * SECOND) for n, at in enumerate(times)]
+    feed(service, tenant, {"shop": [counter("orders", *points)]}, received_at=(FIRST + 500) * SECOND)
+
+    window = {"from": FIRST * SECOND, "to": (FIRST + 500) * SECOND}
+    (finding,) = service.get("/api/v1/instrumentation", window, tenant=tenant)["findings"]
+
+    assert finding["type"] == "missing_instance_id"
+
+
 def test_writers_that_start_together_and_count_alike_add_up(service, tenant):
     starts = [FIRST * SECOND + lag * 10**6 for lag in (3, 5, 40)]
     points = [number(20 * n, at=start + 60 * n * SECOND, started=start) for start in starts for n in range(1, 5)]
@@ -199,7 +210,7 @@ def test_steady_writers_have_a_steady_rate(service, tenant, temporality, length,
     for rate, interval, offset, delay in ((1, 60, 0, 0), (2, 60, 0, 0), (4, 45, 2, 25)):
         times = range(END - 2 * HOUR + offset, now - delay, interval)
         for previous, at in pairwise(times):
-            start = previous if temporality == DELTA else times[0] - rate
+            start = previous if temporality == DELTA else times[0] - 10 * rate
             points.append(number(rate * (at - start), at=at * SECOND, started=start * SECOND))
     feed(service, tenant, {"shop": [counter("orders", *points, temporality=temporality)]}, received_at=now * SECOND)
     earlier = (END + HOUR + 600) * SECOND

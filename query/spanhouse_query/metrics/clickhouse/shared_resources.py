@@ -24,7 +24,7 @@ SELECT any(metric) AS name, series, any(resource_id) AS resource, any(monotonic)
     SELECT id FROM resources
     WHERE tenant = {{tenant:String}} AND last_seen >= fromUnixTimestamp64Milli({{points_from:Int64}} - {HOUR_MS}, 'UTC')
         AND attributes['service.instance.id'] = '')
-GROUP BY series HAVING has_lives OR any(temporality) != 'cumulative'
+GROUP BY series
 LIMIT 5 BY resource, has_lives, is_counter LIMIT 5000
 """
 _POINTS = "tenant = {tenant:String} AND metric IN {metrics:Array(String)} AND series IN {%s:Array(UInt64)} AND %s"
