@@ -10,7 +10,8 @@ from spanhouse_storage.ingest import native
 @pytest.mark.slow
 @pytest.mark.parametrize("command", ["up", "collector", "query"])
 def test_server_does_not_start_without_the_module(command, tmp_path):
-    flags = [f"--data-dir={tmp_path / 'data'}", "--http=127.0.0.1:0", "--store=http://127.0.0.1:1"]
+    flags = ["--http=127.0.0.1:0", "--store=http://127.0.0.1:1"]
+    flags += [f"--data-dir={tmp_path / 'data'}"] if command != "query" else []
     arguments = [sys.executable, "-m", "tests.support.without_native", command, *flags]
 
     process = subprocess.run(arguments, capture_output=True, text=True)

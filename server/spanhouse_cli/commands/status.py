@@ -51,7 +51,7 @@ def status(configuration: Configuration, as_json: bool) -> None:
     click.echo(format_json(document) if as_json else _format_status(server, ready, document))
     if not ready:
         raise CommandError(f"Spanhouse at {server.url} runs, but is not ready")
-    replicas = document.get("store", {}).get("replicas") or []
+    replicas = (document.get("store") or {}).get("replicas") or []
     running = {replica["shard"] for replica in replicas if replica["is_up"]}
     if down := sorted({str(replica["shard"]) for replica in replicas if replica["shard"] not in running}):
         raise CommandError(f"no server of the shard {', '.join(down)} responds")
