@@ -130,7 +130,7 @@ TABLES = {
     ),
     "metric_series": Entry(_SERIES, Ttl("toDateTime(last_seen)", "days"), History()),
     "metric_identities": Entry(_EVERYWHERE, Ttl("learned", "days"), History()),
-    "metric_writers": Entry(_EVERYWHERE, None, History(measure="uniqExact(tenant, series)")),
+    "metric_writers": Entry(_EVERYWHERE, Ttl("rolled", "days"), History(measure="uniqExact(tenant, series)")),
     "metric_limits": Entry(_EVERYWHERE, None, History()),  # after the series, or their points would be refused
     "metric_refused": Entry(_DERIVED, Ttl("hour", "hours"), History(measure="sum(points)")),
     "attribute_keys": Entry(_DERIVED, Ttl("last_seen", "spans_and_logs"), History()),

@@ -13,7 +13,7 @@ from tests.engines.shop import Shop
 
 class _ByInstallation(LoadScopeScheduling):
     def _split_scope(self, nodeid):
-        installation = re.search(r"\[([\w.]+-(blocks|views))", nodeid)
+        installation = re.search(r"test_product.*?\[(26\.\d+|newest(-without-previews)?)", nodeid)
         return installation[1] if installation else nodeid
 
 

@@ -34,7 +34,7 @@ _CONFIG = """<clickhouse>
 </clickhouse>"""
 _USERS = "<clickhouse><profiles><default/></profiles><quotas><default/></quotas><users>{}</users></clickhouse>"
 _USER = "<{0}><password/><networks><ip>::/0</ip></networks><profile>default</profile><quota>default</quota>{1}</{0}>"
-# As in the description of `store_user`.
+# As in the description of `store_user`, and for the migration of the table `spans`.
 _GRANTS = f"""<grants>
 <query>GRANT ALL ON {DATABASE}.*</query>
 <query>GRANT TABLE ENGINE ON *</query>
@@ -42,12 +42,14 @@ _GRANTS = f"""<grants>
 <query>GRANT SELECT ON system.parts</query>
 <query>GRANT SELECT ON system.detached_parts</query>
 <query>GRANT SELECT ON system.metrics</query>
+<query>GRANT SELECT ON system.row_policies</query>
+<query>GRANT SHOW ROW POLICIES ON *.*</query>
 </grants>"""
 
 
 def python_path(release: str, source: object = _ROOT) -> str:
     """Return the PYTHONPATH of a process that uses this release of the engine."""
-    return os.pathsep.join(map(str, (source, ENGINES / release, ENGINES / "pyarrow")))
+    return os.pathsep.join(map(str, (source, ENGINES / release)))
 
 
 class EngineServer:

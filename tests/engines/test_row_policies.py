@@ -11,7 +11,7 @@ from tests.support.metrics import metrics_segment
 from tests.support.spans import segment
 
 POINTS = ("metric_numbers", "metric_histograms", "metric_exponential_histograms", "metric_summaries")
-TABLES = ("spans", "spans_v2", "long_spans", "trace_index", "resources", "metric_series", *POINTS)
+TABLES = ("spans_v2", "long_spans", "trace_index", "resources", "metric_series", *POINTS)
 METRIC_VIEWS = tuple(f"otel_metrics_{kind}" for kind in ("gauge", "sum", "histogram", "exponential_histogram"))
 INNER_VIEWS = ("all_spans", "otel_metrics_series")
 VIEWS = (*INNER_VIEWS, "otel_traces", "otel_traces_trace_id_ts", *METRIC_VIEWS)
@@ -22,12 +22,11 @@ USERS = {"grafana": f"<grants>{GRANTS}</grants><databases><{DATABASE}>{POLICIES}
 
 
 def store_two_tenants(store, path):
-    """Store an order in each table of spans, and metrics."""
+    """Store an order and metrics."""
     now = time.time_ns()
     for tenant in ("shop", "other"):
-        for use_views in (False, True):
-            path.write_bytes(segment([orders(now).SerializeToString()], tenant=tenant))
-            store.insert_segment(path, f"{tenant}-{use_views}", use_views=use_views)
+        path.write_bytes(segment([orders(now).SerializeToString()], tenant=tenant))
+        store.insert_segment(path, f"{tenant}-spans")
         path.write_bytes(metrics_segment([shop_metrics(now - MINUTE, now, now - 2 * MINUTE)], tenant=tenant))
         store.insert_segment(path, f"{tenant}-metrics", METRICS)
 
@@ -44,5 +43,5 @@ def test_user_reads_only_its_tenant(tmp_path):
         for view in VIEWS:
             sql = f"SELECT DISTINCT {'tenant' if view in INNER_VIEWS else 'Tenant'} FROM {view}"
             assert (len(store.rows(sql)), query(sql)) == (2, "shop"), view
-        assert query("SELECT count() FROM otel_traces") == str(2 * SPANS_PER_ORDER)
+        assert query("SELECT count() FROM otel_traces") == str(SPANS_PER_ORDER)
         assert "ACCESS_DENIED" in query("SELECT * FROM logs")

@@ -10,7 +10,6 @@ from spanhouse_storage import migrate
 
 from tests.engines.answers import QUIET, send
 from tests.engines.engine_server import EngineServer, python_path
-from tests.migrations.earlier_stores import DEFINITION, with_former_key
 from tests.support.command import run_command, running_server
 from tests.support.earlier_version import SIXTH_COMMIT, extract_earlier_source, provide_earlier_native
 from tests.support.effort import IS_RELEASE
@@ -100,9 +99,6 @@ def test_shards_are_migrated_and_keep_their_spans(shop_data, earlier, earlier_so
         return [shards.query(number, f"{sql} SETTINGS use_primary_key = 0") for number in shards.numbers]
 
     with ShardServers(tmp_path / "shards", source=earlier_source) as shards:
-        for number in shards.numbers:
-            ((definition,),) = shards.query(number, f"{DEFINITION.format(SHARD_DATABASE, 'spans_v2')} FORMAT TSVRaw")
-            shards.query(number, with_former_key(definition))
         for engine, requests in zip(engines, shop_data.halves, strict=True):
             use(engine)
             with earlier(tmp_path / "old", *shards.flags) as old:

@@ -253,6 +253,7 @@ def test_selected_tenant_applies_to_requests_links_downloads_and_the_stream(visi
     path = f"/traces/{TRACE_IDS['shop'].hex()}?tenant=shop"
     assert b'as="fetch"' not in secured.get(path)[1]
     visitor.open(path)
+    wait_until_loaded(page)
     with page.expect_download() as download:
         choose(page, "Page menu", "Download")
     assert b"shop-api" in download.value.path().read_bytes()

@@ -70,19 +70,26 @@ test-shards: test ## Run the tests of queries and rollups on two shards; PATHS s
 test-cluster: $(TOOLS) ## Test on ClickHouse shards with replicas; needs nginx, and Docker, Podman or TEST_CLICKHOUSE_BINARY
 	$(BIN)/python -m pytest tests/cluster --timeout=900 -o faulthandler_timeout=880 $(ARGS)
 
-ENGINE_STAMPS := $(foreach name,26.3 26.9 newest pyarrow,$(VENV)/engines/$(name)/.installed)
+ENGINE_STAMPS := $(foreach name,26.3 26.9 newest,$(VENV)/engines/$(name)/.installed)
 
-# The old engines need pyarrow, and the installed one's binding for Python 3.15, which they lack.
+# The old engines need pyarrow and Python 3.14.
 # The newest one is not pinned, so each run looks for a later release.
 .PHONY: $(VENV)/engines/newest/.installed
 $(ENGINE_STAMPS): $(VENV)/engines/%/.installed: tests/engines/requirements/%.txt | $(TOOLS)
 	@$(PIP_INSTALL) --quiet --no-config --no-deps --target $(@D) --only-binary :all: --upgrade -r $<
-	@if [ -d $(@D)/chdb ]; then cp -n $(VENV)/lib/python*/site-packages/chdb/libpybind11nonlimitedapi_chdb_3.15.* $(@D)/chdb || true; fi
+	$(if $(filter 26.%,$*),@cp tests/engines/sitecustomize.py $(@D))
+	@touch $@
+
+$(VENV)/engines/python/.installed: constraints/dev.txt | $(TOOLS)
+	@$(UV) venv --quiet --no-project --clear --python 3.14 $(@D)
+	@$(UV) pip install --quiet --no-config --no-deps --python $(@D)/bin/python --requirements $< \
+		--requirements tests/engines/requirements/pyarrow.txt
+	@cp $(VENV)/lib/python*/site-packages/*spanhouse*.pth $(@D)/lib/python3.14/site-packages
 	@touch $@
 
 .PHONY: test-engines
 test-engines: export PYTHONDONTWRITEBYTECODE :=
-test-engines: $(TOOLS) $(ENGINE_STAMPS) ## Test on ClickHouse 26.3, 26.9 and the newest release of chdb-core, and upgrades between them
+test-engines: $(TOOLS) $(ENGINE_STAMPS) $(VENV)/engines/python/.installed ## Test on ClickHouse 26.3, 26.9 and the newest release of chdb-core, and upgrades between them
 	$(BIN)/python -m pytest $(or $(PATHS),tests/engines) $(WORKERS) $(ARGS)
 
 .PHONY: test-deploy

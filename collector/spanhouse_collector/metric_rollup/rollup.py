@@ -189,6 +189,8 @@ class MetricRollup(BackgroundJob):
         parameters = {**day, "since": day["until"] - DAYS.seconds, "seen": seen_until}
         await self._write("metric_numbers_1d", numbers.roll_up_tier(DAYS, HOURS), **parameters)
         shared = await self._read_writers(**parameters)
+        if shared.since:
+            await self._execute(writers.RENEW, **parameters)
         for kind in _histogram_kinds(await self._read_types(day)):
             await self._roll_up_histograms(kind, DAYS, HOURS, shared, **parameters)
         await self._execute(_PUBLISH, **parameters, seconds=DAYS.seconds)

@@ -21,11 +21,15 @@ _CAN_FALL = f"series IN ({_SERIES} AND type = 'sum' AND NOT monotonic AND tempor
 _HAS_RESTARTED = f"series IN ({_SERIES} GROUP BY series HAVING min(first_start) != max(last_start))"
 
 # The table keeps series that ended long ago, whose ids would make each statement longer.
-KNOWN = """
-SELECT series, min(since) AS time FROM metric_writers
+_ACTIVE = """FROM metric_writers
 WHERE tenant = {tenant:String} AND series IN (
     SELECT series FROM metric_series WHERE tenant = {tenant:String} AND last_point >= toDateTime({since:Int64}, 'UTC'))
-GROUP BY series
+"""
+KNOWN = f"SELECT series, min(since) AS time {_ACTIVE} GROUP BY series"
+RENEW = f"""
+INSERT INTO metric_writers
+SELECT {{tenant:String}}, metric, series, min(since), toDateTime({{until:Int64}}, 'UTC')
+{_ACTIVE} GROUP BY metric, series
 """
 REPEAT_LATER_HOURS = """
 INSERT INTO metric_arrivals (tenant, until)
@@ -43,7 +47,7 @@ def find_new_shared_series(table: str, until: int) -> str:
     lives = f"{is_new} AND {_HAS_RESTARTED} AND {in_range_sql(since - HOUR_MS, until + 5 * MINUTE_MS)}"
     deltas = f"{is_new} AND {_IS_DELTA} AND {in_range_sql(since, until)}"
     return f"""
-SELECT {{tenant:String}}, metric, series, {since}
+SELECT {{tenant:String}}, metric, series, {since}, toDateTime({until // 1000}, 'UTC')
 FROM ({overlapping_lives_sql(table, lives, f"NOT ({_CAN_FALL})")} UNION ALL {simultaneous_points_sql(table, deltas)})
 WHERE since < {until}
 """

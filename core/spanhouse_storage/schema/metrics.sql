@@ -353,12 +353,14 @@ ORDER BY (tenant, family, type, keys)
 SETTINGS min_level_for_wide_part = 1, auto_statistics_types = '', default_compression_codec = 'ZSTD(1)';
 
 -- The series that several processes write. After `since`, in unix milliseconds, their rollups have merged points.
+-- A row expires with the last of these rollups, which ends at `rolled`.
 CREATE TABLE metric_writers
 (
     tenant LowCardinality(String),
     metric LowCardinality(String),
     series UInt64,
-    since SimpleAggregateFunction(min, Int64)
+    since SimpleAggregateFunction(min, Int64),
+    rolled SimpleAggregateFunction(max, DateTime('UTC'))
 )
 ENGINE = AggregatingMergeTree
 ORDER BY (tenant, metric, series);

@@ -81,6 +81,7 @@ _TOTALS = (_count_gain("count"), _gain("sum"))
 # The extremes of a difference are unknown.
 _EXTREMES = tuple(f"if(max(is_continued OR {name} IS NULL), NULL, {name}({name}))" for name in ("min", "max"))
 _OLD_COUNTS = "arrayResize(if(is_continued, old_counts, []), length(counts))"
+_COUNT_GAINS = f"arrayMap((new, old) -> new - old, counts, {_OLD_COUNTS})"
 _TABLES: Mapping[str, _Table] = {
     "metric_numbers": _Table(("value",), "value >= old_value", "0", (_gain("value"),)),
     "metric_summaries": _Table(("count", "sum", "quantiles"), "count >= old_count", "0", (*_TOTALS, "any(quantiles)")),
@@ -88,7 +89,7 @@ _TABLES: Mapping[str, _Table] = {
         ("count", "sum", "min", "max", "bounds", "counts"),
         "count >= old_count AND bounds = old_bounds",
         "bounds",
-        (*_TOTALS, *_EXTREMES, "bounds", _as_counts(f"sumForEach(arrayMap(minus, counts, {_OLD_COUNTS}))")),
+        (*_TOTALS, *_EXTREMES, "bounds", _as_counts(f"sumForEach({_COUNT_GAINS})")),
     ),
     "metric_exponential_histograms": _Table(
         (

@@ -69,9 +69,9 @@ class Cluster:
         return Alerting(self.store, options, CollectorRegistry())
 
     def _killable(self, function):
-        async def call(*arguments):
+        async def call(*arguments, **options):
             self._count_step()
-            result = await function(*arguments)
+            result = await function(*arguments, **options)
             self._count_step()
             return result
 

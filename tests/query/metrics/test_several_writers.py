@@ -226,6 +226,14 @@ def test_steady_writers_have_a_steady_rate(service, tenant, temporality, length,
     assert [point["value"] for point in answer["series"][0]["points"][-6:]] == pytest.approx([7] * 6, rel=error)
 
 
+def test_mark_of_a_shared_series_stays_as_long_as_its_last_rollup(service, tenant):
+    feed(service, tenant, {"shop": [replicas("orders", range(11))]}, received_at=END * SECOND)
+    roll_up(service, tenant)
+
+    marks = f"SELECT since, toUnixTimestamp(rolled) AS until FROM metric_writers FINAL WHERE tenant = '{tenant}'"
+    assert service.store.rows(marks) == [{"since": FIRST * 1000, "until": END}]
+
+
 def test_late_writer_makes_later_hours_roll_up_again(service, tenant):
     orders = replicas("orders", range(180))
     first, second = (counter("orders", *orders.sum.data_points[offset::2]) for offset in (0, 1))

@@ -92,7 +92,8 @@ CREATE TABLE IF NOT EXISTS metric_writers
     tenant LowCardinality(String),
     metric LowCardinality(String),
     series UInt64,
-    since SimpleAggregateFunction(min, Int64)
+    since SimpleAggregateFunction(min, Int64),
+    rolled SimpleAggregateFunction(max, DateTime('UTC'))
 )
 ENGINE = AggregatingMergeTree
 ORDER BY (tenant, metric, series)

@@ -30,8 +30,8 @@ LIMIT 5 BY resource, has_lives, is_counter LIMIT 5000
 _POINTS = "tenant = {tenant:String} AND metric IN {metrics:Array(String)} AND series IN {%s:Array(UInt64)} AND %s"
 _TIMES = "arraySlice(arraySort(groupArray(at)), -40)"
 # How much the time from one point to its n-th successor varies. Jitter does not shrink with n, but a rhythm does.
-_SPREADS = f"""arrayMap(n -> arrayReduce('stddevPop', arrayMap(
-    minus, arraySlice({_TIMES}, n + 1), arraySlice({_TIMES}, 1, -n))), range(1, least(9, intDiv(count(), 4) + 1)))"""
+_SPREADS = f"""arrayMap(n -> arrayReduce('stddevPop', arrayMap((later, earlier) -> later - earlier,
+    arraySlice({_TIMES}, n + 1), arraySlice({_TIMES}, 1, -n))), range(1, least(9, intDiv(count(), 4) + 1)))"""
 # Times that are cut to whole seconds have a rhythm of their own.
 _IS_INTERLEAVED = f"""({_SPREADS} AS spreads)[1] > if(max(modulo(at, 1000)) = 0, 1000, 20)
     AND arrayMin(spreads) < spreads[1] / 10"""

@@ -8,6 +8,7 @@ from collections import defaultdict
 from collections.abc import Collection, Hashable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
+from anyio import to_thread
 from spanhouse_runtime.units import HOUR_MS, MILLISECOND_NS, MINUTE_NS
 from spanhouse_storage.writers.merged_points import in_range_sql
 from spanhouse_storage.writers.overlaps import overlapping_lives_sql, simultaneous_points_sql
@@ -49,7 +50,7 @@ async def set_shared_since(reader: Reader, selection: Selection, start: int, end
 
     version: changes whenever one of their metrics gets a series or a start time, if the caller knows that.
     """
-    kinds = [kind for kind in selection.layout(None).kinds if kind[0].metric.type != "gauge"]
+    kinds = [kind for kind in await _list_kinds(selection) if kind[0].metric.type != "gauge"]
     if not kinds:
         return selection
     metrics = sorted({series.metric.name for kind in kinds for series in kind})
@@ -91,12 +92,16 @@ async def _find_in_points(reader: Reader, metric: Metric, ids: Collection[int], 
 
 
 async def _warn_of_unknown_writers(reader: Reader, selection: Selection, end: int) -> None:
-    kinds = [kind for kind in selection.layout(None).kinds if kind[0].metric.type == "gauge" or kind[0].metric.is_delta]
+    kinds = [kind for kind in await _list_kinds(selection) if kind[0].metric.type == "gauge" or kind[0].metric.is_delta]
     if not kinds or not (shared := (await find_shared_resources(reader, end)).series):
         return
     for metric in {series.metric for kind in kinds for series in kind if not shared.isdisjoint(series.ids)}:
         consequence = "so their equal deltas count once" if metric.is_delta else "so their values replace each other"
         reader.warn(describe_shared(metric.name, consequence))
+
+
+async def _list_kinds(selection: Selection) -> Sequence[Sequence[Series]]:
+    return (await to_thread.run_sync(selection.layout, None)).kinds
 
 
 async def _read_known(reader: Reader, metrics: Sequence[str], since: int, version: Hashable) -> _Known:
