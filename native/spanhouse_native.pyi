@@ -53,6 +53,19 @@ def convert_traces(
     retention: in seconds, by default 30 days. Older spans get only rows in `important_spans` and `trace_index`.
     """
 
+_Verdict = tuple[int, int, int, int, int, bytes]
+
+def correct_traces(
+    tenant: str, rows: bytes, environments: dict[int, bytes], budgets: NameBudgets
+) -> tuple[list[tuple[int, int, _Verdict, _Verdict | None]], list[list[tuple[str, bytes]]]]:
+    """Judge the stored spans of whole traces again. Return the rows that change, and the blocks for each shard.
+
+    A row has its key, its `ts`, its old verdict, and the new one or None if it is a copy. A verdict has the columns
+    `marks`, `sides`, `class`, `entry_type`, `counting` and `request`. The blocks have the differences of other tables.
+
+    rows: as `spanhouse_collector.corrections.reading` selects them. environments: by the id of a resource.
+    """
+
 _Attributes = tuple[list[tuple[str, str]], str]
 
 @final

@@ -28,6 +28,7 @@ from spanhouse_collector.admission.service_claims import ClaimExchange, ServiceC
 from spanhouse_collector.admission.service_names import ServiceNames
 from spanhouse_collector.background_job import BackgroundJob
 from spanhouse_collector.config import CollectorConfig
+from spanhouse_collector.corrections.job import Corrections
 from spanhouse_collector.edges.rollup import EdgeRollup
 from spanhouse_collector.edges.sharing import Presence, TaskWorker
 from spanhouse_collector.exporter.quarantine_retries import run_retries
@@ -128,6 +129,7 @@ class Collector:
         self._background_jobs: dict[BackgroundJob, tuple[Callable[[], Awaitable[None]] | None, RollupLease | None]] = {
             lease: (None, None),
             edges: (wait_for_own_spans, lease),
+            Corrections(store, config.rollup, insert_limiter, self._metrics): (wait_for_own_spans, lease),
             presence: (None, None),
             TaskWorker(store, config.rollup, self._metrics, presence.name): (None, None),
             metric_rollup: (None, lease),

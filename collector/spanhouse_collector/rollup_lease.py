@@ -22,7 +22,7 @@ _CLEAN_UP_SECONDS = 86_400.0
 class RollupLease(BackgroundJob):
     """Takes the lease `rollup` when it is available, and renews it. The embedded engine needs none.
 
-    Two leaders at a time only waste work, because they compute the same rows.
+    Two leaders at a time only waste work: they compute the same rows, and only one can begin a correction.
     """
 
     def __init__(self, store: Store, leading: Gauge) -> None:

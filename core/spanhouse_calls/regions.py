@@ -146,8 +146,12 @@ def times_sql(seconds: Minutes) -> str:
     return array_sql("DateTime", seconds.clip(0).astype("<u4"))
 
 
+def array_literal(element_type: str, values: NDArray[Any]) -> str:
+    return f"reinterpret(base64Decode('{b64encode(values.tobytes()).decode()}'), 'Array({element_type})')"
+
+
 def array_sql(element_type: str, values: NDArray[Any]) -> str:
     """Return the right side of `IN (...)` as an array, which ClickHouse parses faster than a list of numbers."""
-    array = f"reinterpret(base64Decode('{b64encode(values.tobytes()).decode()}'), 'Array({element_type})')"
+    array = array_literal(element_type, values)
     # From 1 MiB on, ClickHouse builds no set from an array, but searches the whole array for each row.
     return array if values.nbytes < _MAX_ARRAY_BYTES else f"SELECT arrayJoin({array})"

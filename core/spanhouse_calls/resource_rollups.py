@@ -8,7 +8,6 @@ from spanhouse_storage.semantics.span_columns import HAS_FAILED, IS_TIMED, LIMIT
 
 from spanhouse_calls.calls import DATABASE_VIEW, WORKLOAD_VIEW
 from spanhouse_calls.matching import MatchedCalls
-from spanhouse_calls.nested_operations import IS_UNDECIDED, undecided_operations_sql
 from spanhouse_calls.rollup_tables import MINUTES
 from spanhouse_calls.sketches import BUCKETS_PER_OCTAVE, ZERO_BUCKET
 from spanhouse_calls.spans import EXTERNAL, SERVICE
@@ -21,10 +20,8 @@ _BUCKET = f"if(duration = 0, {ZERO_BUCKET}, ceil(log2({LIMITED_DURATION}) * {BUC
 
 # Rows by resource cannot wait for the roles of services. So the collector chooses the classes from the recent days.
 _RECENT_DAYS = "tenant = {tenant:String} AND day >= now() - INTERVAL 4 DAY"
-_NESTED = f"SELECT service, operation FROM ({undecided_operations_sql(_RECENT_DAYS)}) WHERE is_nested"
 IS_REQUEST = f"""(class = 'sidecar'
     OR class IN ('request', 'stream') AND entry_type != 'repeated'
-        AND NOT ({IS_UNDECIDED} AND (service, name) IN ({_NESTED}))
     OR class = 'library' AND service NOT IN (
         SELECT service FROM red_1d WHERE {_RECENT_DAYS} AND class IN ('request', 'stream')))"""
 _IS_TIMED = f"{IS_TIMED} AND NOT (kind = 'server' AND (service, name) IN ({unmarked_streams_sql('now()', 'now()')}))"

@@ -222,13 +222,19 @@ class Store:
                         self._backend.engine.insert_block(shard_client, table, block, token)
 
     def insert_block(
-        self, table: str, block: bytes, token: str, signal: Signal = TRACES, shard: Shard = _FIRST_SHARD
+        self,
+        table: str,
+        block: bytes,
+        token: str,
+        signal: Signal = TRACES,
+        shard: Shard = _FIRST_SHARD,
+        inserter: str = "",
     ) -> None:
         """Insert a block in the format `Native`, at most once for each table, shard and token. See `insert_segment`.
 
-        Calls for different shards may run at the same time.
+        Calls for different shards may run at the same time, and so may those that name another inserter.
         """
-        with self._loader(signal, self.inserter, shard) as client:
+        with self._loader(signal, inserter or self.inserter, shard) as client:
             self._backend.engine.insert_block(client, table, block, token)
 
     def protobuf(self, message: str) -> Settings:

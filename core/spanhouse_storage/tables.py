@@ -113,6 +113,7 @@ TABLES = {
     "rollups_sent": Entry(_EVERYWHERE, Ttl("minute", "minutes", _VERSION_MARGIN), State.JOURNAL),
     "rollups_accepted": Entry(_EVERYWHERE, None, State.JOURNAL),
     "edge_progress": Entry(_EVERYWHERE, None, State.PROGRESS),
+    "corrections": Entry(_EVERYWHERE, None, State.PROGRESS),
     "size_cutoffs": Entry(_EVERYWHERE, None, State.PROGRESS),
     "retention_cutoffs": Entry(_EVERYWHERE, None, State.PROGRESS),
     "deletions": Entry(_EVERYWHERE, None, State.PROGRESS),
@@ -243,7 +244,7 @@ DELETIONS = {
         *("red_1m", "red_1h", "red_1d", "service_edges_1m", "service_edges_1h", "service_edges_1d"),
         *("database_names", "service_addresses", "service_claims", "metric_identities", "log_counts_1m", "rejects"),
     ),
-    Deletion.SHORTCUTS: ("resource_edges_1m", "resource_requests_1m", "edge_tasks"),
+    Deletion.SHORTCUTS: ("resource_edges_1m", "resource_requests_1m", "edge_tasks", "corrections"),
     Deletion.COUNTS: (
         *("recounts", "long_spans", "log_arrivals"),
         *("metric_limits", "metric_refused", "metric_arrivals", "metric_rolled"),

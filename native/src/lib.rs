@@ -109,6 +109,22 @@ fn convert_traces<'py>(
 }
 
 #[pyfunction]
+fn correct_traces<'py>(
+    py: Python<'py>,
+    tenant: &str,
+    rows: &[u8],
+    environments: HashMap<u64, Vec<u8>>,
+    budgets: &NameBudgets,
+) -> PyResult<(Vec<traces::Change>, Shards<'py>)> {
+    let correct = || {
+        let budgets = &mut budgets.0.lock().unwrap_or_else(PoisonError::into_inner);
+        traces::correct(tenant.as_bytes(), rows, &environments, budgets)
+    };
+    let (changes, shards) = py.detach(|| run(correct))?;
+    Ok((changes, shards.into_iter().map(|blocks| encode_blocks(py, blocks)).collect::<PyResult<_>>()?))
+}
+
+#[pyfunction]
 fn read_spans(py: Python, segment: &[u8]) -> PyResult<(Vec<traces::ResourceRow>, Vec<traces::SpanRow>)> {
     py.detach(|| run(|| traces::read_rows(segment)))
 }
@@ -239,8 +255,8 @@ mod spanhouse_native {
     #[pymodule_export]
     use super::{
         ItemCounts, NameBudgets, SeriesLimits, TraceCounts, check_logs, check_metrics, check_traces, convert_logs,
-        convert_metrics, convert_traces, has_request_failed, is_rejection, list_conventions, name_code, read_spans,
-        simplify_route,
+        convert_metrics, convert_traces, correct_traces, has_request_failed, is_rejection, list_conventions, name_code,
+        read_spans, simplify_route,
     };
 
     #[pymodule_export]

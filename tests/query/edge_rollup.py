@@ -1,10 +1,11 @@
-"""Run the collector's rollup of service map edges on the store of a test."""
+"""Run the collector's rollup of service map edges, and its corrections of spans, on the store of a test."""
 
 from __future__ import annotations
 
 from anyio import CapacityLimiter
 from prometheus_client import CollectorRegistry
 from spanhouse_collector.config import RollupConfig
+from spanhouse_collector.corrections.job import Corrections
 from spanhouse_collector.edges.rollup import EdgeRollup
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
 from spanhouse_storage import Retention
@@ -30,3 +31,18 @@ def run_step(service, rollup):
 def roll_up(service, **options):
     """Run one step of a new rollup."""
     run_step(service, create_rollup(service, **options))
+
+
+def create_corrections(service, **options):
+    async def create():
+        metrics = CollectorMetrics(CollectorRegistry())
+        return Corrections(service.store, RollupConfig(**options), CapacityLimiter(1), metrics)
+
+    return service.client.portal.call(create)
+
+
+def correct(service, job=None):
+    """Run the two steps after which all stored spans count as in one segment."""
+    job = job or create_corrections(service)
+    run_step(service, job)
+    run_step(service, job)

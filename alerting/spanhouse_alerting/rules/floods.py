@@ -18,7 +18,7 @@ _MIN_CALM_REQUESTS = 10  # the only public client of the calm minutes is no prox
 _IDLE_SECONDS = 300  # a surge needs that much history
 
 # The steps within a request have no client. An HTTP request has one, even if an MCP operation counts instead of it.
-_IS_FROM_CLIENT = "kind = 'server' AND entry_type != 'step'"
+_IS_FROM_CLIENT = "kind = 'server' AND entry_type != 'none'"
 # A surge has ten requests a second, and three times the median of the last hour. The two minutes before it are no
 # part of the comparison, because it may have begun in them. Without requests in that hour, there are no rows.
 _SURGES_SQL = f"""

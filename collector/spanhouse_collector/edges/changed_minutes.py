@@ -22,8 +22,8 @@ from spanhouse_collector.edges.units import Unit
 _END_OF_TIME = 2**32 * 1000
 _UNTIL = "fromUnixTimestamp64Milli({until:Int64}, 'UTC')"
 _ARRIVALS = f"""
-SELECT tenant, toUnixTimestamp(minute) AS start, sum(call_spans) AS spans FROM arrivals
-WHERE stored BETWEEN {WATERMARK} AND {_UNTIL} AND call_spans > 0
+SELECT tenant, toUnixTimestamp(minute) AS start, sum(greatest(call_spans, 0)) AS new_spans FROM arrivals
+WHERE stored BETWEEN {WATERMARK} AND {_UNTIL} AND (call_spans > 0 OR spans <= 0)
 GROUP BY tenant, start
 """
 
@@ -72,12 +72,12 @@ class ChangedMinutes(KeySearch):
         self._lookback = lookback
 
     async def count_new_spans(self, watermark: int, until: int | None = None) -> dict[Unit, int]:
-        """Return the minutes with new spans that can be part of a call, and the number of these spans.
+        """Return the minutes with corrections, or with new spans that can be part of a call, and the number of these.
 
         until: if given, spans with a later time of arrival are left out.
         """
         rows = await self._rows(_ARRIVALS, watermark=watermark, until=until or _END_OF_TIME)
-        return {(row["tenant"], row["start"]): row["spans"] for row in rows}
+        return {(row["tenant"], row["start"]): row["new_spans"] for row in rows}
 
     async def find_others(
         self, watermark: int, minutes: Collection[Unit], pending: Collection[Unit], starts: Collection[Unit] = ()

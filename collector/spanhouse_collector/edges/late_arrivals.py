@@ -16,12 +16,15 @@ from spanhouse_collector.background_job import DatabaseTask
 _MAX_LAG_MS = 60 * MINUTE_MS
 _PERIOD = "roundDown(toUnixTimestamp64Milli(stored), {starts:Array(Int64)})"
 _IS_RECENT = "stored >= fromUnixTimestamp64Milli({since:Int64}, 'UTC')"
-_COUNTS = f"SELECT {_PERIOD} AS start, sum(call_spans) AS spans FROM arrivals WHERE {_IS_RECENT} GROUP BY start"
-_SEGMENTS = f"arrivals WHERE {_IS_RECENT} AND {_PERIOD} IN {{selected:Array(Int64)}}"
+_COUNTS = f"SELECT {_PERIOD} AS start, sum(abs(call_spans)) AS spans FROM arrivals WHERE {_IS_RECENT} GROUP BY start"
+_IS_SELECTED = f"{_IS_RECENT} AND {_PERIOD} IN {{selected:Array(Int64)}}"
+_SEGMENTS = f"arrivals WHERE {_IS_SELECTED}"
+# The rows of a segment and those of its corrections are in different periods.
 _INCOMPLETE = f"""
 SELECT DISTINCT max(period) AS start FROM
 (
-    SELECT arrived, {_PERIOD} AS period, toInt64(call_spans) AS missing FROM {_SEGMENTS}
+    SELECT arrived, if({_IS_SELECTED}, {_PERIOD}, 0) AS period, toInt64(call_spans) AS missing
+    FROM arrivals WHERE minute IN (SELECT minute FROM {_SEGMENTS}) AND arrived IN (SELECT arrived FROM {_SEGMENTS})
     UNION ALL
     SELECT arrived, 0, -toInt64(count()) FROM spans_v2
     WHERE sides != 0 AND toStartOfMinute(ts) IN (SELECT minute FROM {_SEGMENTS})

@@ -244,6 +244,13 @@ class CollectorMetrics(DeclaredMetrics):
     quarantine_bytes = gauge("spanhouse_quarantine_bytes", "bytes", "Size of these files.")
 
     # Rollup of the service map
+    corrected_spans = counter(
+        "spanhouse_spans_corrected_total", "spans", "Spans that count differently since their relatives have arrived."
+    )
+    deleted_copies = counter("spanhouse_span_copies_total", "spans", "Stored copies of spans that were deleted.")
+    correction_failures = counter(
+        "spanhouse_correction_failures_total", "steps", "Failed corrections of spans, which are retried."
+    )
     edge_minutes = counter("spanhouse_edge_minutes_total", "minutes", "Minutes of the service map that were rolled up.")
     edge_spans = counter(
         "spanhouse_edge_spans_matched_total", "spans", "Spans that this collector has matched for the rollup."

@@ -30,18 +30,20 @@ SELECT tenant, toDate(ts) AS day, trace_id, min(start), max(ts),
 FROM spans_v2 WHERE {OF_TENANT} AND %s GROUP BY tenant, day, trace_id
 """
 _ARRIVAL = "sipHash64(minute, arrived, stored, spans, call_spans)"
+# The negative rows of corrections stay, so the row of the segment still includes its deleted copies.
 _ARRIVALS = f"""
-SELECT max(part) AS partition, max(arrival) AS key_hash, sum(present) AS remaining, sum(present_calls) AS calls
+SELECT max(part) AS partition, argMax(arrival, announced) AS key_hash,
+    sum(present - least(announced, 0)) AS remaining, sum(present_calls - least(announced_calls, 0)) AS calls
 FROM
 (
     SELECT shardNum() AS shard, minute, arrived, _partition_id::String AS part, {_ARRIVAL} AS arrival,
-        spans AS announced, 0 AS present, 0 AS present_calls
+        spans AS announced, call_spans AS announced_calls, 0 AS present, 0 AS present_calls
     FROM arrivals WHERE {OF_TENANT} AND toDate(minute) = {{day:Date}}
     UNION ALL
-    SELECT shardNum() AS shard, toStartOfMinute(ts) AS minute, arrived, '', 0, 0, count(), countIf(sides != 0)
+    SELECT shardNum() AS shard, toStartOfMinute(ts) AS minute, arrived, '', 0, 0, 0, count(), countIf(sides != 0)
     FROM spans_v2 WHERE {OF_TENANT} AND toDate(ts) = {{day:Date}} GROUP BY shard, minute, arrived
 )
-GROUP BY shard, minute, arrived HAVING remaining < sum(announced)
+GROUP BY shard, minute, arrived HAVING sum(present) < sum(announced)
 ORDER BY calls
 """
 

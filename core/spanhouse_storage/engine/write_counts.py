@@ -17,6 +17,7 @@ _READS = re.compile(
     r"|SYSTEM (?:(?:STOP|START) TTL MERGES|START CLEANUP|WAIT LOADING PARTS))\b"
 )
 _INSERT = re.compile(r"\s*INSERT INTO `?(\w+)`?[\s(]")
+_MUTATION = re.compile(r"\s*(?:DELETE FROM|ALTER TABLE) (spans_v2) (?:IN PARTITION|UPDATE) ")
 _PREFIX_LENGTH = 256
 # Minutes that are 45 days apart share a count, which only causes needless reads.
 _COUNTED_MINUTES = 1 << 16
@@ -71,8 +72,8 @@ class WriteCounts:
         if _READS.match(prefix):
             return
         with self._lock:
-            if insert := _INSERT.match(prefix):
-                self._record_insert(insert[1])
+            if write := _INSERT.match(prefix) or _MUTATION.match(prefix):
+                self._record_insert(write[1])
             else:
                 self._other_writes += 1
 

@@ -39,7 +39,8 @@ def find_problem() -> str | None:
 
 
 @cache
-def _name_budgets() -> spanhouse_native.NameBudgets:
+def name_budgets() -> spanhouse_native.NameBudgets:
+    """Return the budgets of this process."""
     return spanhouse_native.NameBudgets()
 
 
@@ -51,7 +52,7 @@ def convert(
     retention: int | None = None,
 ) -> list[Blocks]:
     """Return the blocks of a WAL segment for each shard. retention: seconds. Raises DataRefused."""
-    options = (_name_budgets(), *overrides) if signal is TRACES else ()
+    options = (name_budgets(), *overrides) if signal is TRACES else ()
     arguments = (shards, *options) if retention is None else (shards, *options, retention)
     try:
         blocks: list[Blocks] = getattr(spanhouse_native, f"convert_{signal.name}")(segment, *arguments)

@@ -47,6 +47,8 @@ CREATE TABLE important_spans
     entry_type Enum8('unknown' = 0, 'none' = 1, 'root' = 2, 'remote' = 3, 'local' = 4, 'step' = 5, 'nested' = 6, 'repeated' = 7),
     client_error UInt16 CODEC(ZSTD(1)),
     request LowCardinality(String),
+    seeks UInt16 CODEC(ZSTD(1)),
+    counting UInt32 CODEC(ZSTD(1)),
     is_pinned UInt8,
     INDEX traces trace_id TYPE bloom_filter(0.0001) GRANULARITY 1
 )

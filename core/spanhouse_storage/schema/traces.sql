@@ -17,7 +17,11 @@
 --   entry_type       how work enters the service here: see native/src/traces/entries.rs
 --   client_error     the status from 400 to 499 with which a SERVER span blames its client, or 0: see outcome.rs there
 --   request          the name of its request, or empty if it begins none or that has the name of the span
--- No row has the class or entry type `unknown`. ClickHouse cannot remove a value from these types in the key of red_1m.
+--   seeks            the relatives that its segment lacked, and that may change it: see loose_ends.rs there
+--   counting         how it counts in red_1m, beyond its other columns: see counting.rs there
+-- Corrections change the columns that depend on other spans, and delete copies (ADR 29). The text of a mutation has names.
+-- No row has the class `unknown`, or the entry type `unknown`, `local` or `step`. ClickHouse cannot remove a value from
+-- these types in the key of red_1m.
 CREATE TABLE spans_v2
 (
     tenant LowCardinality(String),
@@ -60,6 +64,8 @@ CREATE TABLE spans_v2
     entry_type Enum8('unknown' = 0, 'none' = 1, 'root' = 2, 'remote' = 3, 'local' = 4, 'step' = 5, 'nested' = 6, 'repeated' = 7),
     client_error UInt16 CODEC(ZSTD(1)),
     request LowCardinality(String),
+    seeks UInt16 CODEC(ZSTD(1)),
+    counting UInt32 CODEC(ZSTD(1)),
     INDEX segments arrived TYPE minmax GRANULARITY 1,
     INDEX attribute_values mapValues(attributes) TYPE bloom_filter(0.01) GRANULARITY 1
 )
@@ -69,7 +75,8 @@ ORDER BY (tenant, toDateTime(toStartOfInterval(ts, INTERVAL 10 SECOND)), trace_i
 SETTINGS ttl_only_drop_parts = 1, non_replicated_deduplication_window = 10000, min_level_for_wide_part = 1,
     auto_statistics_types = '', default_compression_codec = 'ZSTD(1)',
     vertical_merge_algorithm_min_rows_to_activate = 1, vertical_merge_algorithm_min_columns_to_activate = 1,
-    merge_selector_base = 10, replicated_deduplication_window = 10000, replicated_deduplication_window_seconds = 604800;
+    merge_selector_base = 10, replicated_deduplication_window = 10000, replicated_deduplication_window_seconds = 604800,
+    finished_mutations_to_keep = 1;
 
 -- What has sent spans or metrics: one row for each distinct resource. `spans_v2.resource_id` is its id.
 --   only_metrics  whether only metrics came with it. Its version is then no release of its service
@@ -104,6 +111,7 @@ SETTINGS non_replicated_deduplication_window = 10000, min_level_for_wide_part = 
 --   corrected    the spans whose times are not as they were sent. truncated: those that are stored in part
 --   uses         a bit for each rare column that the spans need: see native/src/traces/rare_columns.rs. ClickHouse needs
 --                more time to plan and open a column than to read it for one trace
+-- The row for deleted copies has the complements of their counts, so only sums are right.
 CREATE TABLE trace_index
 (
     tenant LowCardinality(String),
@@ -129,15 +137,17 @@ SETTINGS index_granularity = 1024, ttl_only_drop_parts = 1, non_replicated_dedup
     min_compress_block_size = 4096, merge_selector_base = 10;
 
 -- One row for each tenant and minute of a segment, inserted after its spans. It says how many spans a replica must have of this
--- segment, and how many of them have `sides`. stored: the clock of the database at the insert.
+-- segment, and how many of them have `sides`. stored: the clock of the database at the insert. seeks: the bits of its spans.
+-- A correction adds a row for each segment and minute that it has changed, with the negative number of deleted copies.
 CREATE TABLE arrivals
 (
     tenant LowCardinality(String),
     minute DateTime('UTC'),
     arrived DateTime64(9, 'UTC'),
-    spans UInt32,
-    call_spans UInt32,
+    spans Int32,
+    call_spans Int32,
     stored DateTime64(3, 'UTC') DEFAULT now64(3),
+    seeks UInt16,
     INDEX times stored TYPE minmax GRANULARITY 1
 )
 ENGINE = MergeTree
@@ -211,6 +221,8 @@ SETTINGS non_replicated_deduplication_window = 10000, min_level_for_wide_part = 
 --   failed_buckets  the part of buckets with all three kinds of errors. Rows from before schema 43 have none
 --   request         the name of the request, or empty if that is the name of its span
 --   declared        spans that a user has declared to be requests, so that their method is no unmarked stream
+--   corrections     how many spans a correction has taken back or counted anew (ADR 29). Its rows can be negative, or
+--                   have complements as integers. A row that has lost all spans stays, and so do minima and maxima
 CREATE TABLE red_1m
 (
     tenant LowCardinality(String),
@@ -238,7 +250,8 @@ CREATE TABLE red_1m
     entry_type Enum8('unknown' = 0, 'none' = 1, 'root' = 2, 'remote' = 3, 'local' = 4, 'step' = 5, 'nested' = 6, 'repeated' = 7),
     implied_errors SimpleAggregateFunction(sum, Float64),
     declared SimpleAggregateFunction(sum, UInt64),
-    failed_buckets SimpleAggregateFunction(sumMap, Map(Int16, Float64))
+    failed_buckets SimpleAggregateFunction(sumMap, Map(Int16, Float64)),
+    corrections SimpleAggregateFunction(sum, UInt64)
 )
 ENGINE = AggregatingMergeTree
 PARTITION BY toYYYYMM(minute)
@@ -276,7 +289,8 @@ CREATE TABLE red_1h
     entry_type Enum8('unknown' = 0, 'none' = 1, 'root' = 2, 'remote' = 3, 'local' = 4, 'step' = 5, 'nested' = 6, 'repeated' = 7),
     implied_errors SimpleAggregateFunction(sum, Float64),
     declared SimpleAggregateFunction(sum, UInt64),
-    failed_buckets SimpleAggregateFunction(sumMap, Map(Int16, Float64))
+    failed_buckets SimpleAggregateFunction(sumMap, Map(Int16, Float64)),
+    corrections SimpleAggregateFunction(sum, UInt64)
 )
 ENGINE = AggregatingMergeTree
 PARTITION BY toYYYYMM(hour)
@@ -313,7 +327,8 @@ CREATE TABLE red_1d
     entry_type Enum8('unknown' = 0, 'none' = 1, 'root' = 2, 'remote' = 3, 'local' = 4, 'step' = 5, 'nested' = 6, 'repeated' = 7),
     implied_errors SimpleAggregateFunction(sum, Float64),
     declared SimpleAggregateFunction(sum, UInt64),
-    failed_buckets SimpleAggregateFunction(sumMap, Map(Int16, Float64))
+    failed_buckets SimpleAggregateFunction(sumMap, Map(Int16, Float64)),
+    corrections SimpleAggregateFunction(sum, UInt64)
 )
 ENGINE = AggregatingMergeTree
 PARTITION BY toYear(day)
@@ -322,6 +337,21 @@ ORDER BY (tenant, toStartOfMonth(day), service, operation, kind, entry, day, env
 SETTINGS ttl_only_drop_parts = 1, non_replicated_deduplication_window = 10000, min_level_for_wide_part = 1,
     auto_statistics_types = '', default_compression_codec = 'ZSTD(1)', replicated_deduplication_window = 10000,
     replicated_deduplication_window_seconds = 604800, merge_selector_base = 10;
+
+-- The progress of corrections (ADR 29). Only the row with the highest number matters.
+--   plan       empty, or the statements and blocks of a correction for `tenant`, which may be done in part
+--   watermark  the unix seconds before which the stored segments have been examined
+CREATE TABLE corrections
+(
+    id UInt8,
+    number UInt64,
+    tenant String,
+    plan String CODEC(ZSTD(1)),
+    watermark Int64
+)
+ENGINE = ReplacingMergeTree(number)
+ORDER BY id
+SETTINGS non_replicated_deduplication_window = 1000, auto_statistics_types = '', default_compression_codec = 'ZSTD(1)';
 
 -- When the rules that count the requests of a tenant last changed. Comparisons with the past begin anew at this time.
 CREATE TABLE recounts

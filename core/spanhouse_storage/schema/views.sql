@@ -3,13 +3,15 @@
 CREATE MATERIALIZED VIEW red_1h_mv TO red_1h AS
 SELECT tenant, toStartOfHour(minute, 'UTC')::DateTime('UTC') AS hour, service, operation, kind, entry, spans, truncated,
     requests, errors, duration_sum, duration_min, duration_max, buckets, first_seen, last_seen, client_errors,
-    environment, class, request, workload, graphql_errors, entry_type, implied_errors, declared, failed_buckets
+    environment, class, request, workload, graphql_errors, entry_type, implied_errors, declared, failed_buckets,
+    corrections
 FROM red_1m;
 
 CREATE MATERIALIZED VIEW red_1d_mv TO red_1d AS
 SELECT tenant, toStartOfDay(hour, 'UTC')::DateTime('UTC') AS day, service, operation, kind, entry, spans, truncated,
     requests, errors, duration_sum, duration_min, duration_max, buckets, first_seen, last_seen, client_errors,
-    environment, class, request, workload, graphql_errors, entry_type, implied_errors, declared, failed_buckets
+    environment, class, request, workload, graphql_errors, entry_type, implied_errors, declared, failed_buckets,
+    corrections
 FROM red_1h;
 
 CREATE MATERIALIZED VIEW database_names_mv TO database_names AS

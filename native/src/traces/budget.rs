@@ -29,6 +29,33 @@ static ID: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(&format!("(?i-u){uuid}|[a-z]*[0-9][0-9a-z]*")).expect("the pattern is valid")
 });
 
+/// What a rollup has instead of a name.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub enum Form {
+    #[default]
+    Exact,
+    Template,
+    Other,
+}
+
+impl Form {
+    pub fn apply(self, name: Cow<[u8]>) -> Cow<[u8]> {
+        match self {
+            Self::Exact => name,
+            Self::Template => replace_ids(&name).into_owned().into(),
+            Self::Other => OTHER.into(),
+        }
+    }
+}
+
+/// The forms of the names of a span.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub struct Names {
+    pub operation: Form,
+    pub request: Form,
+    pub environment: Form,
+}
+
 /// The names that have rows, for each service and day.
 #[derive(Default)]
 pub struct Budgets {
@@ -51,36 +78,41 @@ struct Pool {
 }
 
 impl Budgets {
-    /// Returns the name under which a span or request of a service counts.
-    pub fn name<'a>(&mut self, span: &Header, name: Cow<'a, [u8]>) -> Cow<'a, [u8]> {
+    /// Returns how the name of a span or request of a service counts.
+    pub fn name(&mut self, span: &Header, name: &[u8]) -> Form {
         let hasher = self.hasher.clone();
         let pool = self.pool((span.tenant(), span.service()), span);
-        let hash = hasher.hash_one(&*name);
+        let hash = hasher.hash_one(name);
         if name.is_empty() || pool.names.contains(&hash) {
-            return name;
+            return Form::Exact;
         }
-        let template = replace_ids(&name);
+        let template = replace_ids(name);
         if *template != *name {
             // A service that had too many names yesterday gets less room for ids. Some shows when it has been corrected.
             let room = if pool.was_exceeded_yesterday { NAMES_PER_SERVICE / 10 } else { NAMES_PER_SERVICE };
             let has_room = pool.with_ids < room && pool.names.len() < NAMES_PER_SERVICE;
             if pool.admit(hash, has_room, NAMES_PER_SERVICE) {
                 pool.with_ids += 1;
-                return name;
+                return Form::Exact;
             }
         }
         // Names with ids that came first take no room from those without.
         let has_room = pool.names.len() - pool.with_ids < NAMES_PER_SERVICE;
         let is_admitted = pool.admit(hasher.hash_one(&*template), has_room, NAMES_PER_SERVICE);
-        if is_admitted { template.into_owned().into() } else { OTHER.into() }
+        match is_admitted {
+            true if *template == *name => Form::Exact,
+            true => Form::Template,
+            false => Form::Other,
+        }
     }
 
-    /// Returns the environment in which a span counts.
-    pub fn environment<'a>(&mut self, span: &Header, name: &'a [u8]) -> &'a [u8] {
+    /// Returns how the environment of a span counts.
+    pub fn environment(&mut self, span: &Header) -> Form {
+        let name = &*span.scope.resource.environment;
         let hash = self.hasher.hash_one(name);
         let pool = self.pool(span.tenant(), span);
         let has_room = name.is_empty() || pool.names.len() < ENVIRONMENTS_PER_TENANT;
-        if pool.admit(hash, has_room, ENVIRONMENTS_PER_TENANT) { name } else { OTHER }
+        if pool.admit(hash, has_room, ENVIRONMENTS_PER_TENANT) { Form::Exact } else { Form::Other }
     }
 
     /// Forgets the days that get no more spans. now: the arrival of a segment.

@@ -57,7 +57,7 @@ pub fn with_spans<T>(segment: &[u8], overrides: &Overrides, visit: impl FnOnce(&
     let scopes = read_scopes(&resources)?;
     require_few_repetitions(repeated_bytes(&scopes), &frames)?;
     let (mut headers, rejected) = read_headers(&scopes, overrides)?;
-    remove_copies(&mut headers);
+    remove_copies(&mut headers)?;
     sort(&mut headers, &frames);
     let relations = Relations::find(&headers, overrides)?;
     let arrived = frames.first().map_or(0, |frame| frame.received_at);
@@ -92,16 +92,16 @@ fn create_blocks<'a>(
         unused_lists.extend(spans.drain(..).map(|span| span.content.attributes.cleared()));
         load_into_cache(headers);
         for &header in headers {
-            let span = segment.describe(header, unused_lists.pop().unwrap_or_default())?;
-            index.add(&span);
+            let mut span = segment.describe(header, unused_lists.pop().unwrap_or_default())?;
+            index.add(&span, 1);
             if header.is_archived {
                 add_spans(&mut archive, &[span], segment.arrived);
                 continue;
             }
-            red.add(&span, budgets);
+            red.add(&mut span, budgets);
             add_keys(&mut keys, &span);
             long_spans.add(&span);
-            arrivals.add(&span);
+            arrivals.add(&span, segment.arrived, 1);
             spans.push(span);
         }
         add_spans(&mut block, &spans, segment.arrived);
@@ -114,7 +114,7 @@ fn create_blocks<'a>(
         keys.into_block(),
         long_spans.into_block(),
         rejects_block(rejected),
-        arrivals.into_block(segment.arrived),
+        arrivals.into_block(),
         senders_block(segment),
     ])
 }
@@ -161,13 +161,16 @@ fn split_by_shard<'a>(headers: &'a [Header<'a>], shards: u32) -> Vec<Cow<'a, [He
 }
 
 /// Sorts spans like `spans_v2`, so that ClickHouse does not have to. Starts compress better in ascending order.
-fn sort(headers: &mut [Header], frames: &[Frame]) {
+///
+/// The id of the span decides last, so that no rule can depend on the order in which spans were sent.
+pub fn sort(headers: &mut [Header], frames: &[Frame]) {
     let tenants = Vec::from_iter(BTreeSet::from_iter(frames.iter().map(|frame| frame.tenant)));
     headers.sort_by_cached_key(|header| {
         // Each tenant is in the list, so the first needs no comparison.
         let tenant = tenants[1..].partition_point(|&tenant| tenant <= header.tenant()) as u32;
         let trace_id = u128::from_be_bytes(header.trace_id);
-        (tenant, (header.ts / SORTING_INTERVAL) as i32, (trace_id >> 64) as u64, trace_id as u64, header.ts)
+        let (interval, span_id) = ((header.ts / SORTING_INTERVAL) as i32, u64::from_be_bytes(header.span_id));
+        (tenant, interval, (trace_id >> 64) as u64, trace_id as u64, header.ts, span_id)
     });
     headers.iter_mut().enumerate().for_each(|(index, header)| header.index = index);
 }

@@ -1,41 +1,85 @@
-//! Equal copies of a span in one export, as some backends write them into their files.
+//! Copies of a span, as a sender makes them when it repeats an export, and as some backends write them into files.
+//!
+//! A copy has equal ids, service, kind and times. Zipkin's reporters send later tags and annotations as *parts* of a
+//! span, in which all these can be equal too. So a part is only a copy if its content is equal.
 
+use std::borrow::Cow;
 use std::hash::BuildHasher;
 
-use foldhash::HashSet;
 use foldhash::quality::RandomState;
+use foldhash::{HashMap, HashSet};
 
-use super::span::Header;
-use crate::attributes::Attribute;
-use crate::wire::{Reader, Wire};
+use super::decoding::read_content;
+use super::span::{Content, Header, Kind};
+use crate::attributes::{Attributes, stored};
+use crate::error::Result;
 
 /// What Jaeger adds to the spans that it stores or returns, such as a warning on one of two copies.
 const BACKEND_KEYS: [&[u8]; 3] = [b"jaeger.warnings", b"@jaeger@warnings", b"internal.span.format"];
 
-/// Keeps one of the spans that have the same content, scope and resource, and are in one request.
-pub fn remove_copies(headers: &mut Vec<Header>) {
-    // Comparing all bytes is slow, and most segments repeat no id.
+/// Keeps one of the copies of each span, and numbers the remaining spans that have equal ids.
+pub fn remove_copies(headers: &mut Vec<Header>) -> Result<()> {
+    let shared = find_shared_ids(headers);
+    if shared.is_empty() {
+        return Ok(());
+    }
+    let copies = find_copies(headers, &shared, |_| false)?;
+    let mut counts = HashMap::<_, u16>::default();
+    for &position in shared.iter().filter(|position| !copies.contains_key(position)) {
+        let span = &mut headers[position];
+        let count = counts.entry((span.trace_id, span.span_id)).or_default();
+        (span.twins, *count) = (*count, count.wrapping_add(1));
+    }
+    let mut positions = 0..;
+    headers.retain(|_| positions.next().is_some_and(|position| !copies.contains_key(&position)));
+    Ok(())
+}
+
+/// Returns the positions of the spans whose ids another one has too. Most segments have none.
+pub fn find_shared_ids(headers: &[Header]) -> Vec<usize> {
     let hasher = RandomState::default();
     let hash_ids = |span: &Header| hasher.hash_one((span.trace_id, span.span_id));
     let mut ids = HashSet::with_capacity_and_hasher(headers.len(), Default::default());
     let repeated_ids = HashSet::from_iter(headers.iter().map(hash_ids).filter(|&id| !ids.insert(id)));
     if repeated_ids.is_empty() {
-        return;
+        return Vec::new();
     }
-    let mut spans = HashSet::default();
-    headers.retain(|span| {
-        let (scope, resource) = (span.scope, span.scope.resource);
-        let origin = (resource.frame.body.as_ptr(), resource.id, scope.name, scope.version);
-        !repeated_ids.contains(&hash_ids(span)) || spans.insert((origin, sent_fields(span.message)))
-    });
+    (0..headers.len()).filter(|&position| repeated_ids.contains(&hash_ids(&headers[position]))).collect()
 }
 
-/// Returns the fields of a span without the attributes that a backend has added. `read_headers` has validated them.
-fn sent_fields(message: &[u8]) -> Vec<(u32, Wire<'_>)> {
-    let is_added = |field: &(u32, Wire)| match *field {
-        (9, Wire::Bytes(pair)) => Attribute::read(pair).is_ok_and(|attribute| BACKEND_KEYS.contains(&attribute.key)),
-        _ => false,
-    };
-    let mut reader = Reader::new(message);
-    std::iter::from_fn(|| reader.field().ok()?).filter(|field| !is_added(field)).collect()
+/// Returns the position of each copy among some spans, with that of the span that stays instead.
+///
+/// That is one which `must_stay`, or else one that has failed, or else the one that says most, or else the first.
+pub fn find_copies(
+    headers: &[Header],
+    positions: &[usize],
+    must_stay: impl Fn(usize) -> bool,
+) -> Result<HashMap<usize, usize>> {
+    let mut groups = HashMap::<_, Vec<_>>::default();
+    for &position in positions {
+        let span = &headers[position];
+        let content = read_content(span.message, Attributes::default())?;
+        let details = list_details(&content);
+        let rank = (must_stay(position), content.outcome(span.kind).has_failed, details.len(), span.name);
+        let is_part = span.kind <= Kind::Internal && (span.parent_id == span.span_id || span.duration() == 0);
+        let ids = (span.tenant(), span.trace_id, span.span_id, span.parent_id);
+        let part = is_part.then_some((span.name, content.status as u8, details));
+        let key = (ids, span.service(), span.kind, span.start, span.duration(), part);
+        groups.entry(key).or_default().push((rank, std::cmp::Reverse(position)));
+    }
+    let mut copies = HashMap::default();
+    for mut group in groups.into_values() {
+        group.sort_unstable();
+        if let Some(((_, original), others)) = group.split_last() {
+            copies.extend(others.iter().map(|(_, copy)| (copy.0, original.0)));
+        }
+    }
+    Ok(copies)
+}
+
+/// Returns the attributes and the events of a span, as its sender has made them.
+fn list_details<'a>(content: &Content<'a>) -> Vec<(&'a [u8], Cow<'a, [u8]>)> {
+    let attributes = content.attributes.stored().iter().filter(|attribute| !BACKEND_KEYS.contains(&attribute.key));
+    let events = stored(&content.events).iter().map(|event| (event.name, event.time.to_le_bytes().to_vec().into()));
+    attributes.map(|attribute| (attribute.key, attribute.value.text())).chain(events).collect()
 }

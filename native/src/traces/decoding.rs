@@ -62,6 +62,7 @@ pub fn read_headers<'a>(
                     role: None,
                     workload: b"",
                     index: 0,
+                    twins: 0,
                 };
                 headers.push(Header {
                     role: overrides.find_role(&header)?,
@@ -96,7 +97,7 @@ pub fn read_content<'a>(message: &'a [u8], attributes: Attributes<'a>) -> Result
     Ok(content)
 }
 
-fn parse_kind(number: u64) -> Kind {
+pub fn parse_kind(number: u64) -> Kind {
     match number as u32 {
         1 => Kind::Internal,
         2 => Kind::Server,

@@ -1,18 +1,15 @@
 //! Where work enters a service (docs/reference/requests.md).
 //!
-//! Spans end before their parents, so a segment often lacks the parent. The flags of OTLP still say where it is:
-//!
 //! ```text
 //! span                     parent   entry type
 //! INTERNAL plan            remote   Remote
 //! SERVER   POST /ask       none     Root
-//!   SERVER   POST /ask     local    Nested, or Local if its request is in another segment
-//!     SERVER   queue.put   local    None, or Step if its request is in another segment
+//!   SERVER   POST /ask     local    Nested
+//!     SERVER   queue.put   local    None
 //! ```
 //!
-//! A server that leaks the context of its start, or of an earlier request, also gives its requests a local parent.
-//! They look like the third span. So `Local` and `Step` leave the decision to queries, which know the other spans of the
-//! service (`spanhouse_calls.nested_operations`).
+//! A server that leaks the context of its start, or of an earlier request, also gives its requests a local parent. So
+//! the last two spans are `Remote` unless their request is known, which may take a correction (loose_ends.rs).
 
 use foldhash::HashMap;
 
@@ -35,12 +32,8 @@ pub enum EntryType {
     Root,
     /// The span has a parent that is no part of the same request: it is remote, a call, or only a leaked context.
     Remote,
-    /// A SERVER span of a protocol such as HTTP, whose local parent is not in the segment.
-    Local,
-    /// Another SERVER span with a local parent, whose request is not in the segment.
-    Step,
     /// A SERVER span of a protocol within a request, as from a second instrumentation.
-    Nested,
+    Nested = 6,
     /// Another request is the same piece of work (repeats.rs).
     Repeated,
 }
@@ -55,6 +48,8 @@ pub struct Entry {
     pub has_nested_error_status: bool,
     /// Whether another span counts for the call that this one answers.
     pub repeats_call: bool,
+    /// Bits from loose_ends.rs.
+    pub seeks: u16,
 }
 
 impl Entry {
@@ -68,21 +63,12 @@ pub fn find_entries(headers: &[Header], parents: &Parents) -> Vec<Entry> {
     let mut server_ends = None;
     // Middleware can take its parent from the headers too. In Zipkin, the children of a shared SERVER span do so.
     let mut is_beside_server = |span| {
-        let servers = headers.iter().filter(|span| span.kind == Kind::Server);
-        let ends =
-            server_ends.get_or_insert_with(|| HashMap::from_iter(servers.map(|span| (parent_key(span), span.end))));
+        let ends = server_ends.get_or_insert_with(|| find_server_ends(headers));
         ends.get(&parent_key(span)).is_some_and(|&end| span.start <= end)
     };
     let entry_types = headers.iter().map(|span| match span.kind {
         _ if span.is_root() => EntryType::Root,
         _ if span.is_declared_request() => EntryType::Remote,
-        Kind::Server if span.has_local_parent() && !parents.is_called(span) => {
-            if speaks_protocol(span) {
-                EntryType::Local
-            } else {
-                EntryType::Step
-            }
-        }
         Kind::Server | Kind::Consumer => EntryType::Remote,
         _ if span.has_local_parent() => EntryType::None,
         _ if !span.has_remote_parent() && !parents.has_parent_in_other_service(span) => EntryType::None,
@@ -92,7 +78,19 @@ pub fn find_entries(headers: &[Header], parents: &Parents) -> Vec<Entry> {
     entry_types.map(|entry_type| Entry { entry_type, ..Entry::default() }).collect()
 }
 
-fn parent_key<'a>(span: &'a Header<'a>) -> (&'a [u8], TraceId, SpanId, &'a [u8]) {
+type ParentKey<'a> = (&'a [u8], TraceId, SpanId, &'a [u8]);
+
+/// Returns the latest end of the SERVER spans with each parent and service.
+fn find_server_ends<'a>(headers: &'a [Header<'a>]) -> HashMap<ParentKey<'a>, u64> {
+    let mut ends = HashMap::<_, u64>::default();
+    for span in headers.iter().filter(|span| span.kind == Kind::Server) {
+        let end = ends.entry(parent_key(span)).or_default();
+        *end = span.end.max(*end);
+    }
+    ends
+}
+
+fn parent_key<'a>(span: &'a Header<'a>) -> ParentKey<'a> {
     (span.tenant(), span.trace_id, span.parent_id, span.service())
 }
 

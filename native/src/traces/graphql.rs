@@ -7,6 +7,7 @@ use memchr::memmem::Finder;
 
 use super::decoding::read_content;
 use super::entries::{Entry, find_outer_entry};
+use super::loose_ends::{seek_ancestors, seeks};
 use super::parents::Parents;
 use super::span::{Content, Header, Status, marks};
 use crate::attributes::Attributes;
@@ -39,12 +40,17 @@ pub fn find_operations<'a>(
         }
         let request =
             if entries[span.index].begins_work() { Some(span) } else { find_outer_entry(span, entries, parents) };
-        let Some(request) = request else { continue };
         // Some instrumentations record the exception of an operation, but leave its status unset.
         let has_exception =
             content.status == Status::Unset && content.events.iter().any(|event| event.name == b"exception");
-        entries[request.index].marks |=
-            marks::REQUEST_FAILURE * u8::from(content.outcome(span.kind).has_failed || has_exception);
+        let has_failed = content.outcome(span.kind).has_failed || has_exception;
+        let Some(request) = request else {
+            if has_failed || name.is_some() {
+                seek_ancestors(span, seeks::OLD_PARENT, entries, parents);
+            }
+            continue;
+        };
+        entries[request.index].marks |= marks::REQUEST_FAILURE * u8::from(has_failed);
         let is_first = operations.get(&request.index).is_none_or(|other| span.start < other.start);
         if let Some(name) = name.filter(|_| is_first) {
             operations.insert(request.index, Operation { name, start: span.start });

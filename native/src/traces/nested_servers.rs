@@ -25,15 +25,11 @@ pub fn nest_servers<'a>(
     parents: &Parents<'a>,
 ) -> Result<HashMap<usize, InnerNames<'a>>> {
     let mut outer_spans = HashMap::<usize, &Header>::default();
-    let mut leaked = Vec::new();
     for span in headers.iter().filter(|span| span.kind == Kind::Server && !span.is_root()) {
-        match find_outer_entry(span, entries, parents) {
-            Some(outer) if is_within(span, outer) => drop(outer_spans.insert(span.index, outer)),
-            Some(_) => leaked.push(span),
-            None => {}
+        if let Some(outer) = find_outer_entry(span, entries, parents).filter(|outer| is_within(span, outer)) {
+            outer_spans.insert(span.index, outer);
         }
     }
-    leaked.into_iter().for_each(|span| confirm(&mut entries[span.index]));
 
     let mut names = HashMap::<usize, InnerNames>::default();
     for (span, &outer) in headers.iter().filter_map(|span| Some((span, outer_spans.get(&span.index)?))) {
@@ -48,9 +44,6 @@ pub fn nest_servers<'a>(
         let (content, entry) = (read_content(span.message, Attributes::default())?, &mut entries[request.index]);
         entry.marks |= marks::NESTED_FAILURE * u8::from(content.outcome(span.kind).has_failed);
         entry.has_nested_error_status |= content.status == Status::Error;
-        if speaks_protocol(span) {
-            confirm(entry);
-        }
         if let Some(route) = content.attributes.first_text(&["http.route"]) {
             names.entry(request.index).or_default().route.get_or_insert_with(|| route.into_owned());
         }
@@ -59,11 +52,4 @@ pub fn nest_servers<'a>(
         }
     }
     Ok(names)
-}
-
-/// Makes a span with a local parent a request, whatever else its service sends.
-pub fn confirm(entry: &mut Entry) {
-    if matches!(entry.entry_type, EntryType::Local | EntryType::Step) {
-        entry.entry_type = EntryType::Remote;
-    }
 }

@@ -56,9 +56,9 @@ impl<'a> Parents<'a> {
         self.of(span).next().is_some() && self.of(span).all(|parent| parent.service() != span.service())
     }
 
-    /// Returns whether the parent is in the segment, and is a call or belongs to another service.
-    pub fn is_called(&self, span: &Header<'a>) -> bool {
-        self.of(span).next().is_some() && self.parent_in_service(span).is_none()
+    /// Returns whether a span has a parent that is not among these spans.
+    pub fn is_orphan(&self, span: &Header<'a>) -> bool {
+        !span.is_root() && self.of(span).next().is_none()
     }
 
     /// Returns the ancestors up to a call, or to a span with a remote parent. With cyclic ids, they do not end.

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use foldhash::HashMap;
 
-use super::budget::Budgets;
+use super::budget::{Budgets, Names};
 use super::entries::{ENTRY_TYPE, EntryType};
 use super::overrides::Role;
 use super::requests::{CLASS_TYPE, Class};
@@ -27,18 +27,20 @@ struct Key<'a> {
     kind: Kind,
     is_entry: bool,
     minute: u32,
-    environment: &'a [u8],
+    environment: Cow<'a, [u8]>,
     class: Class,
     request: Cow<'a, [u8]>,
     workload: &'a [u8],
     entry_type: EntryType,
 }
 
+/// Negative counts are stored as their complement, with which the sums of `UInt64` are right.
 #[derive(Default)]
 struct Row {
-    spans: u64,
-    truncated: u64,
-    declared: u64,
+    spans: i64,
+    truncated: i64,
+    declared: i64,
+    corrections: u64,
     requests: f64,
     /// By the status as it was sent.
     errors: f64,
@@ -62,50 +64,76 @@ pub fn limited_duration(span: &Span) -> u64 {
     span.duration().min(30 * DAY as u64)
 }
 
-impl<'a> Red<'a> {
-    pub fn add(&mut self, span: &Span<'a>, budgets: &mut Budgets) {
-        let (header, duration, weight) = (&span.header, limited_duration(span), span.adjusted_count);
-        let mut key = Key {
+impl Row {
+    fn add(&mut self, span: &Span, sign: i64) {
+        let (header, duration, weight) = (&span.header, limited_duration(span), sign as f64 * span.adjusted_count);
+        let has_error_status = span.content.status == Status::Error || span.entry.has_nested_error_status;
+        let has_failed = span.is_error() || span.has_mark(marks::NESTED_FAILURE);
+        self.spans += sign;
+        self.truncated += sign * i64::from(span.has_mark(marks::TRUNCATED));
+        self.declared += sign * i64::from(header.role == Some(Role::Request));
+        self.requests += weight;
+        self.errors += if has_error_status { weight } else { 0.0 };
+        self.implied_errors += if has_failed && !has_error_status { weight } else { 0.0 };
+        self.graphql_errors += if !has_failed && span.has_mark(marks::REQUEST_FAILURE) { weight } else { 0.0 };
+        self.duration_sum += duration as f64 * weight;
+        self.duration_min = self.duration_min.min(duration);
+        self.duration_max = self.duration_max.max(duration);
+        self.buckets.push((bucket(duration), weight));
+        if has_error_status || has_failed || span.has_mark(marks::REQUEST_FAILURE) {
+            self.failed_buckets.push((bucket(duration), weight));
+        }
+        self.first_seen = self.first_seen.min(header.ts);
+        self.last_seen = self.last_seen.max(header.ts);
+        if span.outcome.client_error != 0 {
+            self.client_errors.push((span.outcome.client_error, weight));
+        }
+    }
+}
+
+impl<'a> Key<'a> {
+    fn of(span: &Span<'a>) -> Self {
+        let (header, names) = (&span.header, span.names);
+        Self {
             tenant: header.tenant(),
             hour: header.ts / HOUR,
             service: header.service(),
-            operation: header.name.into(),
+            operation: names.operation.apply(header.name.into()),
             kind: header.kind,
             is_entry: (header.is_receiver() || header.is_root()) && !span.has_mark(marks::NESTED_SERVER),
             minute: start_of_minute(header.ts),
-            environment: &header.scope.resource.environment,
+            environment: names.environment.apply(Cow::Borrowed(&header.scope.resource.environment)),
             class: span.class,
-            request: span.request.clone(),
+            request: names.request.apply(span.request.clone()),
             workload: header.workload,
             entry_type: span.entry.entry_type,
+        }
+    }
+}
+
+impl<'a> Red<'a> {
+    /// Counts a new span, and notes in it under which names.
+    pub fn add(&mut self, span: &mut Span<'a>, budgets: &mut Budgets) {
+        if let Some(row) = self.0.get_mut(&Key::of(span)) {
+            return row.add(span, 1);
+        }
+        span.names = Names {
+            operation: budgets.name(&span.header, span.header.name),
+            request: budgets.name(&span.header, &span.request),
+            environment: budgets.environment(&span.header),
         };
-        if !self.0.contains_key(&key) {
-            key.operation = budgets.name(header, key.operation);
-            key.request = budgets.name(header, key.request);
-            key.environment = budgets.environment(header, key.environment);
-        }
-        let has_error_status = span.content.status == Status::Error || span.entry.has_nested_error_status;
-        let has_failed = span.is_error() || span.has_mark(marks::NESTED_FAILURE);
-        let row = self.0.entry(key).or_insert(Row { duration_min: duration, first_seen: header.ts, ..Row::default() });
-        row.spans += 1;
-        row.truncated += u64::from(span.has_mark(marks::TRUNCATED));
-        row.declared += u64::from(header.role == Some(Role::Request));
-        row.requests += weight;
-        row.errors += if has_error_status { weight } else { 0.0 };
-        row.implied_errors += if has_failed && !has_error_status { weight } else { 0.0 };
-        row.graphql_errors += if !has_failed && span.has_mark(marks::REQUEST_FAILURE) { weight } else { 0.0 };
-        row.duration_sum += duration as f64 * weight;
-        row.duration_min = row.duration_min.min(duration);
-        row.duration_max = row.duration_max.max(duration);
-        row.buckets.push((bucket(duration), weight));
-        if has_error_status || has_failed || span.has_mark(marks::REQUEST_FAILURE) {
-            row.failed_buckets.push((bucket(duration), weight));
-        }
-        row.first_seen = row.first_seen.min(header.ts);
-        row.last_seen = row.last_seen.max(header.ts);
-        if span.outcome.client_error != 0 {
-            row.client_errors.push((span.outcome.client_error, weight));
-        }
+        self.row_of(span).add(span, 1);
+    }
+
+    /// Takes back the count of a span with the sign -1, or counts it anew with 1.
+    pub fn correct(&mut self, span: &Span<'a>, sign: i64) {
+        let row = self.row_of(span);
+        row.add(span, sign);
+        row.corrections += 1;
+    }
+
+    fn row_of(&mut self, span: &Span<'a>) -> &mut Row {
+        self.0.entry(Key::of(span)).or_insert(Row { duration_min: u64::MAX, first_seen: i64::MAX, ..Row::default() })
     }
 
     pub fn into_block(mut self) -> Block {
@@ -146,7 +174,7 @@ impl<'a> Red<'a> {
             .offsets(rows().map(|row| row.client_errors.len()))
             .fixed(client_errors().map(|entry| entry.0))
             .fixed(client_errors().map(|entry| entry.1));
-        block.column("environment", TEXT).dictionary(keys().map(|key| key.environment));
+        block.column("environment", TEXT).dictionary(keys().map(|key| &key.environment));
         block.column("class", CLASS_TYPE).fixed(keys().map(|key| key.class as u8));
         block.column("request", TEXT).dictionary(keys().map(|key| &key.request));
         block.column("workload", TEXT).dictionary(keys().map(|key| key.workload));
@@ -159,6 +187,7 @@ impl<'a> Red<'a> {
             .offsets(rows().map(|row| row.failed_buckets.len()))
             .fixed(failed_buckets().map(|bucket| bucket.0))
             .fixed(failed_buckets().map(|bucket| bucket.1));
+        block.column("corrections", "UInt64").fixed(rows().map(|row| row.corrections));
         block
     }
 }

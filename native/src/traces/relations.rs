@@ -6,6 +6,7 @@ use super::backends::{BackendCallers, find_backend_callers};
 use super::calls::classify;
 use super::entries::{Entry, find_entries};
 use super::graphql::{Operation, find_operations};
+use super::loose_ends::{mark_loose_ends, seeks_by_content};
 use super::nested_servers::{InnerNames, nest_servers};
 use super::overrides::Overrides;
 use super::parents::Parents;
@@ -30,6 +31,7 @@ impl<'a> Relations<'a> {
         let inner_names = nest_servers(headers, &mut entries, &parents)?;
         let graphql_operations = find_operations(headers, &mut entries, &parents)?;
         mark_repeats(headers, &mut entries, &parents)?;
+        mark_loose_ends(headers, &mut entries, &parents);
         let backend_callers = find_backend_callers(headers, &parents)?;
         Ok(Self { parents, entries, inner_names, graphql_operations, backend_callers, overrides })
     }
@@ -39,6 +41,7 @@ impl<'a> Relations<'a> {
         let index = header.index;
         let mut span = Span::new(header, content, self.entries[index], self.overrides);
         span.call = classify(&span, &self.parents, &self.backend_callers);
+        span.entry.seeks |= seeks_by_content(&span, &self.parents);
         if span.entry.begins_work() {
             span.class = classify_request(&span);
             span.request = request_name(&span, self.graphql_operations.get(&index), self.inner_names.get(&index));

@@ -6,8 +6,6 @@
 //! CONSUMER orders process (four messages)   CONSUMER orders process, for each message
 //! INTERNAL consume (a root span)            CONSUMER orders receive
 //! ```
-//!
-//! Nothing in a repeated span says so. Both spans count if they are in different segments.
 
 use std::slice;
 
@@ -15,18 +13,20 @@ use foldhash::{HashMap, HashSet};
 
 use super::decoding::read_content;
 use super::entries::{Entry, EntryType, MAX_ANCESTORS, find_outer_entry};
+use super::loose_ends::{seeks, seeks_if};
 use super::messaging::{Message, Operation, TEMPORARY_QUEUE};
-use super::nested_servers::confirm;
 use super::parents::Parents;
-use super::span::{Content, Header, Kind, SpanId, TraceId, marks};
+use super::span::{Content, Header, Kind, Link, SpanId, TraceId, marks};
 use super::topics::{MCP, PROTOCOL};
 use crate::attributes::{Attributes, stored};
 use crate::conventions::{HTTP_METHOD, URL_PATH};
 use crate::error::Result;
-use crate::frames::MILLISECOND;
+use crate::frames::{MILLISECOND, MINUTE};
 
 /// A server may answer an HTTP request with 202, and only then start the operation.
 const HANDOVER: u64 = 50 * MILLISECOND as u64;
+/// The messages that a poll hands over to other traces start within this time after its end.
+const MAX_HANDOVER_OF_MESSAGES: u64 = MINUTE as u64;
 /// So many HTTP requests before and after the start of an MCP operation are compared with it.
 const NEIGHBOURS: usize = 32;
 /// A message has few spans, unless a sender gives all its messages one context.
@@ -47,8 +47,12 @@ impl<'a> Request<'a> {
     }
 
     fn links(&self) -> impl Iterator<Item = (TraceId, SpanId)> {
-        let links = stored(&self.content.links).iter();
-        links.filter_map(|link| Some((link.trace_id.try_into().ok()?, link.span_id.try_into().ok()?)))
+        stored(&self.content.links).iter().filter_map(Link::ids)
+    }
+
+    /// Returns the links that may lead to a span of the same process.
+    fn local_links(&self) -> impl Iterator<Item = (TraceId, SpanId)> {
+        stored(&self.content.links).iter().filter(|link| !link.is_remote()).filter_map(Link::ids)
     }
 
     /// Returns the ids of the parent and of the linked spans.
@@ -96,6 +100,7 @@ fn mark_transports<'a>(headers: &'a [Header<'a>], entries: &mut [Entry], parents
     operations.retain(|request| *text(request, &["network.transport"]) != *b"pipe");
     let order = |request: &Request| (request.header.scope.resource.id, request.header.start);
     transports.sort_by_key(order);
+    operations.iter().for_each(|operation| entries[operation.header.index].seeks |= seeks::SERVERS_NEARBY);
 
     let is_linked = |operation: &Request, transport: &Request| {
         operation.references().any(|ids| ids == (transport.header.trace_id, transport.header.span_id))
@@ -123,6 +128,7 @@ fn mark_transports<'a>(headers: &'a [Header<'a>], entries: &mut [Entry], parents
             transport.map(|transport| replace_transport(transport, operation, entries, parents)).is_none()
         });
     }
+    operations.iter().for_each(|operation| entries[operation.header.index].seeks |= seeks::TRANSPORT);
     Ok(())
 }
 
@@ -136,7 +142,6 @@ fn can_carry(transport: &Header, operation: &Header) -> bool {
 fn replace_transport<'a>(transport: &Request, operation: &Request<'a>, entries: &mut [Entry], parents: &Parents<'a>) {
     let header = operation.header;
     replace(transport, &[operation], entries);
-    confirm(&mut entries[header.index]);
     // If the client puts no context into its messages, only the HTTP request knows who has called.
     let knows_caller = !header.is_root() && !header.has_local_parent() && parents.parent_in_service(header).is_none();
     if knows_caller {
@@ -164,7 +169,12 @@ impl Consumer<'_> {
 
     fn contains(&self, inner: &Self) -> bool {
         let (span, inner_span) = (self.request.header, inner.request.header);
-        let is_in_time = span.start <= inner_span.start && (inner_span.start <= span.end || self.hands_over());
+        let handover = match self.hands_over() {
+            true if span.trace_id == inner_span.trace_id => u64::MAX,
+            true => MAX_HANDOVER_OF_MESSAGES,
+            false => 0,
+        };
+        let is_in_time = (span.start..=span.end.saturating_add(handover)).contains(&inner_span.start);
         let is_same_queue = self.message.destination().zip(inner.message.destination()).is_none_or(|(a, b)| a == b);
         let is_other_span = span.span_id != inner_span.span_id && span.has_service_of(inner_span);
         let refers_to_inner = self.request.references().any(|ids| ids == (inner_span.trace_id, inner_span.span_id));
@@ -186,6 +196,12 @@ fn mark_outer_consumers<'a>(headers: &'a [Header<'a>], entries: &mut [Entry], pa
         if !consumer.message.is_idle {
             let messages = consumer.request.links().filter(|_| consumer.hands_over());
             messages.for_each(|ids| batches.entry(ids).or_default().push(header.index));
+            let may_be_consumer = |(trace_id, id)| {
+                parents.with_ids(header, trace_id, id).next().is_none_or(|span| span.kind == Kind::Consumer)
+            };
+            entries[header.index].seeks |=
+                seeks_if(seeks::LINKED_CONSUMER, consumer.request.local_links().any(may_be_consumer))
+                    | seeks_if(seeks::MESSAGES, consumer.hands_over() && consumer.request.links().next().is_some());
             consumers.insert(header.index, consumer);
         }
     }
@@ -194,7 +210,7 @@ fn mark_outer_consumers<'a>(headers: &'a [Header<'a>], entries: &mut [Entry], pa
     for inner in consumers.values() {
         let header = inner.request.header;
         let ancestor = find_outer_entry(header, entries, parents);
-        let linked = inner.request.links().flat_map(|(trace_id, id)| parents.with_ids(header, trace_id, id));
+        let linked = inner.request.local_links().flat_map(|(trace_id, id)| parents.with_ids(header, trace_id, id));
         let messages = inner.request.references().filter(|_| !inner.hands_over());
         let batches =
             messages.filter_map(|ids| batches.get(&ids)).flat_map(|all| all.iter().take(MAX_BATCHES_OF_MESSAGE));

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::ops::RangeInclusive;
 
+use super::budget::Names;
 use super::calls::{Call, sides};
 use super::entries::Entry;
 use super::outcome::Outcome;
@@ -42,6 +43,8 @@ pub mod marks {
     pub const REQUEST_FAILURE: u8 = 64;
     /// The span has no status, and has failed by its attributes.
     pub const IMPLIED_FAILURE: u8 = 128;
+    /// Those that depend on other spans.
+    pub const RELATIONS: u8 = NESTED_SERVER | NESTED_FAILURE | REQUEST_FAILURE;
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -79,6 +82,16 @@ pub struct Link<'a> {
     pub flags: u32,
 }
 
+impl Link<'_> {
+    pub fn ids(&self) -> Option<(TraceId, SpanId)> {
+        Some((self.trace_id.try_into().ok()?, self.span_id.try_into().ok()?))
+    }
+
+    pub fn is_remote(&self) -> bool {
+        self.flags & PARENT_FLAGS == PARENT_FLAGS
+    }
+}
+
 /// The fields that determine the position of a span in its block, and its relation to other spans.
 #[derive(Clone, Copy)]
 pub struct Header<'a> {
@@ -105,6 +118,8 @@ pub struct Header<'a> {
     pub workload: &'a [u8],
     /// The position of the span among the sorted spans of its segment.
     pub index: usize,
+    /// How many earlier spans of its segment have its ids, without being copies of it.
+    pub twins: u16,
 }
 
 impl<'a> Header<'a> {
@@ -203,6 +218,8 @@ pub struct Span<'a> {
     pub class: Class,
     /// The name of the request, unless it is that of the span.
     pub request: Cow<'a, [u8]>,
+    /// Under which names it counts.
+    pub names: Names,
 }
 
 impl<'a> Span<'a> {
@@ -226,6 +243,7 @@ impl<'a> Span<'a> {
             entry,
             class: Class::None,
             request: Cow::Borrowed(b""),
+            names: Names::default(),
             content,
         }
     }

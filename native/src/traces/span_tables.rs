@@ -1,5 +1,6 @@
 //! The tables that have a row for each span: `spans_v2` and `rejects`.
 
+use super::counting::Counting;
 use super::entries::ENTRY_TYPE;
 use super::messaging::OPERATION_TYPE;
 use super::peers::PEER_TYPE;
@@ -64,6 +65,8 @@ pub fn add_spans(block: &mut Block, spans: &[Span], arrived: i64) {
     block.column("entry_type", ENTRY_TYPE).fixed(rows().map(|span| span.entry.entry_type as u8));
     block.column("client_error", "UInt16").fixed(rows().map(|span| span.outcome.client_error));
     block.column("request", TEXT).dictionary(rows().map(|span| &span.request));
+    block.column("seeks", "UInt16").fixed(rows().map(|span| span.entry.seeks));
+    block.column("counting", "UInt32").fixed(rows().map(|span| Counting::of(span).encode()));
 }
 
 fn add_events(block: &mut Block, spans: &[Span]) {

@@ -19,7 +19,7 @@ pub fn find_topics(attribute: &[u8]) -> Result<u8> {
 }
 
 #[inline(always)]
-fn topics_of_key(key: &[u8]) -> u8 {
+pub fn topics_of_key(key: &[u8]) -> u8 {
     let starts_with = |prefix: &str| key.starts_with(prefix.as_bytes());
     match key.first() {
         Some(b'h' | b'r' | b'u') if ["http.", "rpc.", "url."].into_iter().any(starts_with) => PROTOCOL,

@@ -21,10 +21,10 @@ struct Row<'a> {
     first: i64,
     last: i64,
     ended: i64,
-    spans: u64,
-    errors: u64,
-    corrected: u64,
-    truncated: u64,
+    spans: i64,
+    errors: i64,
+    corrected: i64,
+    truncated: i64,
     uses: u16,
     root: Root<'a>,
     services: Vec<&'a [u8]>,
@@ -42,7 +42,7 @@ struct Root<'a> {
 
 impl<'a> Row<'a> {
     /// Returns the row of a span, but without its service.
-    fn of(span: &Span<'a>) -> Self {
+    fn of(span: &Span<'a>, sign: i64) -> Self {
         let (header, name, start) = (&span.header, span.header.name, span.start());
         let duration = if span.is_long() { span.duration() } else { limited_duration(span) };
         // A part of a Zipkin span is its own parent. If it has no time, its arrival must not lengthen the trace.
@@ -54,10 +54,10 @@ impl<'a> Row<'a> {
             first: start,
             last: header.ts,
             ended: if has_end { start.wrapping_add(duration as i64).max(0) } else { 0 },
-            spans: 1,
-            errors: u64::from(span.is_error()),
-            corrected: u64::from(span.has_mark(marks::IMPLAUSIBLE_TIME | marks::END_BEFORE_START)),
-            truncated: u64::from(span.has_mark(marks::TRUNCATED)),
+            spans: sign,
+            errors: sign * i64::from(span.is_error()),
+            corrected: sign * i64::from(span.has_mark(marks::IMPLAUSIBLE_TIME | marks::END_BEFORE_START)),
+            truncated: sign * i64::from(span.has_mark(marks::TRUNCATED)),
             uses: used_columns(span),
             root: Root {
                 has_parent: !span.is_root(),
@@ -91,8 +91,9 @@ impl<'a> Row<'a> {
 }
 
 impl<'a> TraceIndex<'a> {
-    pub fn add(&mut self, span: &Span<'a>) {
-        let row = Row::of(span);
+    /// Counts a span with the sign 1, or takes it back with -1.
+    pub fn add(&mut self, span: &Span<'a>, sign: i64) {
+        let row = Row::of(span, sign);
         if !self.0.last_mut().is_some_and(|last| last.merge(&row)) {
             self.0.push(row);
         }

@@ -11,7 +11,7 @@ from spanhouse_calls.spans import DATABASE, EXTERNAL, SERVICE, Kind
 from spanhouse_storage.columns import Columns, Flags, Names, Table, columns_of
 from spanhouse_storage.engine.interface import Settings
 from spanhouse_storage.semantics.conventions import HTTP_STATUS, RPC_STATUS
-from spanhouse_storage.semantics.span_columns import HAS_GRAPHQL_FAILURE, IS_ERROR, IS_NESTED_SERVER, START_NS
+from spanhouse_storage.semantics.span_columns import HAS_GRAPHQL_FAILURE, IS_ERROR, START_NS
 lazy from spanhouse_native import name_code
 
 from spanhouse_query.explain.question import Question
@@ -56,11 +56,8 @@ _ERROR_TYPE = _VALUE_OF("('error.type')")
 _EXCEPTION_TYPE = "events.attributes[indexOf(events.name, 'exception')]['exception.type']"
 _REASON = f"concat({_EXCEPTION_TYPE}, {_ERROR_TYPE}, replaceRegexpAll(left(status_message, 200), '[0-9]+', ''))"
 _OWNER = "toLowCardinality(if(workload = '', service, workload))"
-# Without an entry type, the kind decides. Only spans with a local parent depend on the roles of their service.
-_IS_INCOMING = f"""multiIf(
-    entry_type IN ('local', 'step'), %(is_request)s,
-    kind = 'server', NOT {IS_NESTED_SERVER} AND entry_type NOT IN ('none', 'nested'),
-    kind IN ('internal', 'unspecified') AND entry_type = 'remote')"""
+_IS_INCOMING = """kind = 'server' AND entry_type NOT IN ('none', 'nested')
+    OR kind IN ('internal', 'unspecified') AND entry_type = 'remote'"""
 _SPANS_SQL = f"""
 SELECT
     trace_id, cityHash64(trace_id) AS trace, cityHash64(trace_id, span_id) AS key,
@@ -149,7 +146,6 @@ async def read_sample(
     time_range = TimeRange(plan.slices[0].reach.start, plan.slices[-1].reach.end)
     definition = RequestDefinition(await read_roles(reader, time_range), shows_sidecars=True)
     parts = {
-        "is_request": definition.is_request_span,
         "is_timed": definition.is_timed_span,
         "reach": plan.reach_sql,
         "requests": plan.requests_sql,

@@ -9,7 +9,7 @@ from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.service_map.edges import MapEdges
 
 LATE_SPANS_SQL = """
-SELECT toUnixTimestamp(minute) AS start, sum(call_spans) AS spans FROM arrivals
+SELECT toUnixTimestamp(minute) AS start, sum(abs(call_spans)) AS spans FROM arrivals
 WHERE tenant = {tenant:String} AND stored >= fromUnixTimestamp64Nano({rolled_up:Int64}, 'UTC')
 GROUP BY start
 """

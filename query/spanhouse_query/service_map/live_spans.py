@@ -32,7 +32,7 @@ FROM arrivals
 WHERE tenant = {tenant:String} AND stored >= {since:DateTime('UTC')}
 GROUP BY start, segment
 """
-_ARRIVALS = np.dtype([("minute", "<u4"), ("segment", "<i8"), ("spans", "<u8"), ("call_spans", "<u8")])
+_ARRIVALS = np.dtype([("minute", "<u4"), ("segment", "<i8"), ("spans", "<i8"), ("call_spans", "<i8")])
 # The child of a producer receives a message whatever its kind, and the producer can be in a distant minute.
 _MESSAGES_SQL = Template("""
 SELECT 1 FROM red_1d

@@ -56,7 +56,9 @@ class RequestView(RequestDefinition):
         self._omits_streams = roles.has_streams and not times_streams
         # This binds all values that the SQL for spans needs too.
         self._rollup_sql = self._build_rollup_sql()
-        self._key = hashlib.sha256(repr((self._rollup_sql, self._parameters)).encode()).hexdigest()
+        self._key = hashlib.sha256(
+            repr((self._rollup_sql, self._parameters, roles.has_corrections)).encode()
+        ).hexdigest()
 
     @classmethod
     async def read(cls, context: RequestContext, time_range: TimeRange, **options: Any) -> RequestView:
@@ -86,6 +88,8 @@ class RequestView(RequestDefinition):
         `entry` then says whether a row has requests, `request` has their name, and `errors` has all that failed.
         `timed_spans` and `timed_requests` are the numbers of durations.
         """
+        if self.roles.has_corrections:
+            red = red.with_corrections_applied()
         return replace(red, sql=self._rollup_sql.replace("%s", red.sql), parameters=red.parameters | self._parameters)
 
     def of_spans(self, where: SpanFilter, *, only_requests: bool = False) -> SpanFilter:

@@ -1,9 +1,10 @@
 """Queries on the rollups of requests, errors and durations: red_1m, red_1h and red_1d (docs/adr/0008)."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
+from spanhouse_calls.sketches import BUCKETS_PER_OCTAVE
 from spanhouse_storage import Retention
 
 from spanhouse_query.store_access.reader import Sampling, summarize_sampling
@@ -26,8 +27,22 @@ RED_TABLES = tuple(_TABLES.values())
 _COLUMNS = (
     "service, operation, kind, entry, spans, requests, errors, duration_sum, duration_min, duration_max, buckets, "
     "first_seen, last_seen, client_errors, environment, class, request, workload, graphql_errors, entry_type, "
-    "implied_errors, failed_buckets"
+    "implied_errors, failed_buckets, corrections"
 )
+_MERGED_OR_NOT = "/* FINAL */"
+# Fractional weights do not cancel exactly. A minimum or maximum may be that of a span which now counts in another row,
+# so it is limited to the buckets that remain.
+_REMAINING = "mapFilter((key, weight) -> abs(weight) > 1e-6, c.{0})".format
+_BUCKET_EDGE = f"exp2(({{}}(mapKeys({_REMAINING('buckets')})) + {{}}) / {BUCKETS_PER_OCTAVE})".format
+_CORRECTED = f"""
+    SELECT * REPLACE (
+        {", ".join(f"round(c.{name}, 9) AS {name}" for name in ("errors", "implied_errors", "graphql_errors"))},
+        {", ".join(f"{_REMAINING(name)} AS {name}" for name in ("buckets", "failed_buckets", "client_errors"))},
+        greatest(c.duration_min, toUInt64({_BUCKET_EDGE("arrayMin", 0)})) AS duration_min,
+        least(c.duration_max, toUInt64(ceil({_BUCKET_EDGE("arrayMax", 1)}))) AS duration_max)
+    FROM (%s
+    ) AS c
+    WHERE c.spans != 0 OR abs(c.errors + c.implied_errors + c.graphql_errors) > 1e-6"""
 CLIENT_ERRORS = "arraySum(mapValues(r.client_errors))"
 """The number of 4xx responses in a row of the rollups with the alias `r`."""
 
@@ -47,6 +62,10 @@ class RedSource:
     parameters: dict[str, Any]
     effective: TimeRange
     tiers: list[TierName]
+
+    def with_corrections_applied(self) -> RedSource:
+        """Return the rows as if no span had ever been taken back (ADR 29). Sums are right without this."""
+        return replace(self, sql=_CORRECTED % self.sql.replace(_MERGED_OR_NOT, "FINAL"))
 
 
 def select_red_source(
@@ -73,7 +92,7 @@ def build_red_source(parts: Sequence[TierRange], effective: TimeRange | None = N
     conditions = conditions_by_tier(parts)
     selects = [
         f"""
-    SELECT {tier.name} AS start, {_COLUMNS} FROM {_TABLES[tier]}
+    SELECT {tier.name} AS start, {_COLUMNS} FROM {_TABLES[tier]} {_MERGED_OR_NOT}
     WHERE tenant = {{tenant:String}} AND {condition.sql}"""
         for tier, condition in conditions.items()
     ]

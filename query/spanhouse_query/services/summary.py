@@ -1,10 +1,11 @@
 """Summaries of the rollups of requests, which stay in the query cache with an entry for each minute, hour or day.
 
 Pages and rules add up their ranges from these entries, so only periods with new spans are read again. The version of a
-period is its number of writes, if the store knows it. Otherwise it is its number of spans, which costs a statement.
+period is its number of writes, if the store knows it. Otherwise it is its number of spans and of
+corrections, which costs a statement.
 """
 
-from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
@@ -72,6 +73,8 @@ class SummaryRows:
 
 _NO_ROWS = SummaryRows((), {})
 
+type _Version = tuple[int, int]
+
 
 class _Period(NamedTuple):
     """A minute, hour or day. start: in unix nanoseconds."""
@@ -104,7 +107,7 @@ async def read_summary(reader: Reader, summary: Summary, parts: Sequence[TierRan
 async def _read_through_cache(reader: Reader, summary: Summary, parts: Sequence[TierRange]) -> list[SummaryRows] | None:
     cache, counts_writes = reader.cache, reader.store.is_embedded
 
-    def find(versions: Mapping[_Period, Hashable]) -> dict[_Period, SummaryRows | None]:
+    def find(versions: Mapping[_Period, _Version]) -> dict[_Period, SummaryRows | None]:
         return {period: cache.get((summary, period), SummaryRows, version) for period, version in versions.items()}
 
     versions = _count_writes(reader, summary, parts) if counts_writes else await _count_spans(reader, summary, parts)
@@ -119,7 +122,8 @@ async def _read_through_cache(reader: Reader, summary: Summary, parts: Sequence[
             return None
         for period, rows in loaded.items():
             # A replica that lags returns fewer spans than the version has, so that the period is read again.
-            version = versions[period] if counts_writes else int(np.sum(rows.columns.get("stored_spans", 0)))
+            stored_spans = int(np.sum(rows.columns.get("stored_spans", 0)))
+            version = versions[period] if counts_writes else (stored_spans, versions[period][1])
             cache.put((summary, period), rows, version)
         entries.update(loaded)
     return [entries[period] or _NO_ROWS for period in requested]
@@ -135,18 +139,18 @@ def _to_end_of_hour(part: TierRange) -> TierRange:
     return TierRange(part.tier, TimeRange(part.range.start, part.range.align(HOUR_NS).end))
 
 
-def _count_writes(reader: Reader, summary: Summary, parts: Sequence[TierRange]) -> dict[_Period, Hashable]:
+def _count_writes(reader: Reader, summary: Summary, parts: Sequence[TierRange]) -> dict[_Period, _Version]:
     """Return the number of writes of each period. Rows expire without a write, so old ones also get the minute."""
-    versions: dict[_Period, Hashable] = {}
+    versions: dict[_Period, _Version] = {}
     for period in _list_periods(parts):
         writes = reader.store.red_write_count(period.start, period.end)
         may_expire = period.start < reader.now - summary.expiry_age
-        versions[period] = (writes, reader.now // MINUTE_NS) if may_expire else writes
+        versions[period] = (writes or 0, reader.now // MINUTE_NS if may_expire else 0)
     return versions
 
 
-async def _count_spans(reader: Reader, summary: Summary, parts: Sequence[TierRange]) -> dict[_Period, Hashable]:
-    """Return the number of spans of each period that has some."""
+async def _count_spans(reader: Reader, summary: Summary, parts: Sequence[TierRange]) -> dict[_Period, _Version]:
+    """Return the number of spans of each period that has some, and the number of corrections in all its rows."""
     red = summary.source(parts)
     sql = f"""
 SELECT toUInt32(r.start) AS start, sum(spans) AS stored_spans FROM ({red.sql}
@@ -156,7 +160,19 @@ GROUP BY start
 """
     rows = await reader.cached_rows(RED_TABLES, sql, **red.parameters)
     spans = {row["start"] * SECOND_NS: row["stored_spans"] for row in rows}
-    return {period: spans[period.start] for period in _list_periods(parts) if period.start in spans}
+    corrections = (
+        await _count_corrections(reader, parts) if not summary.view or summary.view.roles.has_corrections else {}
+    )
+    periods = (period for period in _list_periods(parts) if period.start in spans)
+    return {period: (spans[period.start], corrections.get(period.start, 0)) for period in periods}
+
+
+async def _count_corrections(reader: Reader, parts: Sequence[TierRange]) -> dict[int, int]:
+    red = build_red_source(parts)
+    sql = f"SELECT toUInt32(start) AS second, sum(corrections) AS total FROM ({red.sql}) GROUP BY second"
+    return {
+        row["second"] * SECOND_NS: row["total"] for row in await reader.cached_rows(RED_TABLES, sql, **red.parameters)
+    }
 
 
 async def _read_periods(

@@ -4,7 +4,6 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from spanhouse_calls.nested_operations import IS_UNDECIDED
 from spanhouse_storage.semantics.span_columns import IS_TIMED
 
 from spanhouse_query.store_access.ownership import IN_ENVIRONMENT
@@ -52,21 +51,12 @@ class RequestDefinition:
 
     def _is_request(self, prefix: str, time: str) -> str:
         """Return the definition of a request."""
-        conditions = [f"{prefix}class IN ('request', 'stream') AND {self._begins_work(prefix)}"]
+        is_own_work = "true" if self._counts_repeated else f"{prefix}entry_type != 'repeated'"
+        conditions = [f"{prefix}class IN ('request', 'stream') AND {is_own_work}"]
         for name, until in (("library", self.roles.libraries_until), ("sidecar", self._counted_sidecars())):
             if until:
                 conditions.append(f"{prefix}class = '{name}' AND {self._is_before(name, until, prefix, time)}")
         return f"({' OR '.join(conditions)})"
-
-    def _begins_work(self, prefix: str) -> str:
-        """Return the condition that the entry type of a row counts (native/src/traces/entries.rs)."""
-        conditions = ["true" if self._counts_repeated else f"{prefix}entry_type != 'repeated'"]
-        if self.roles.nesting:
-            is_nested = f"{prefix}{IS_UNDECIDED} AND {prefix}service IN {self._bind('nesting', [*self.roles.nesting])}"
-            if self.roles.leaked:
-                is_nested += f" AND NOT {self._is_operation('leaked', self.roles.leaked, prefix)}"
-            conditions.append(f"NOT ({is_nested})")
-        return " AND ".join(conditions)
 
     def _is_timed(self, prefix: str) -> str:
         """Return the condition that a row is no stream."""

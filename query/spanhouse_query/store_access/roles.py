@@ -17,8 +17,7 @@ successors is the end of the others, so `libraries_until` is {"mailer": {"": Wed
 into SQL, and the days have 40, 40, 900 and 2,000 requests. Without successors, the end is NEVER. A service whose
 successors were there from the first day has no entry, so the SQL for most stores has no list of services at all.
 
-Two further statements judge single operations, if the first one has found any that need it: unmarked streams, and
-SERVER spans with a local parent. `spanhouse_calls` has their rules.
+A further statement judges the methods that may be unmarked streams, if the first one has found any.
 """
 
 from collections import defaultdict
@@ -27,7 +26,6 @@ from dataclasses import dataclass
 from itertools import product
 from typing import Any
 
-from spanhouse_calls.nested_operations import IS_UNDECIDED, undecided_operations_sql
 from spanhouse_calls.unmarked_streams import MAY_BE_STREAM, unmarked_streams_sql
 from spanhouse_runtime.units import DAY_NS, MINUTE_NS, SECOND_NS
 from spanhouse_storage.semantics.span_columns import ID_PLACEHOLDER, OTHER_NAMES
@@ -58,7 +56,6 @@ _IS_FROM_SIDECAR = """workload = ''
     AND (kind = 'server' OR kind != 'consumer' AND class IN ('request', 'stream') AND entry_type = 'remote')"""
 _IN_DAYS = """tenant = {tenant:String} AND day BETWEEN toDateTime({first:UInt32}) AND toDateTime({last:UInt32})
     AND toStartOfMonth(day) >= toStartOfMonth(toDateTime({first:UInt32}, 'UTC'))"""
-_UNDECIDED_SQL = undecided_operations_sql(_IN_DAYS) + "ORDER BY service, operation"
 _STREAMS_SQL = unmarked_streams_sql("{first:UInt32}", "{last:UInt32}") + "ORDER BY service, operation"
 _SQL = f"""
 SELECT
@@ -68,7 +65,7 @@ SELECT
     {_first_days("class = 'library'")} AS library_days,
     {_first_days("class IN ('request', 'stream')")} AS request_days,
     {_first_days(_IS_FROM_SIDECAR)} AS server_days,
-    max({IS_UNDECIDED}) AS has_undecided,
+    max(corrections) > 0 AS has_corrections,
     max(class IN ('request', 'stream', 'library') AND workload = '') AS has_own_requests,
     max(class = 'stream') AS has_streams,
     max({MAY_BE_STREAM}) AS has_long_calls,
@@ -88,20 +85,18 @@ class Roles:
     workloads: the workload of each sidecar. It is the sidecar's own name if its application has that name too.
     sidecars_until: the sidecars that stand for their workload, with the time at which that began to send SERVER spans.
     libraries_until: the services whose library calls are requests, with the time at which they got others.
-    nesting: the services whose spans with the entry types `local` and `step` are no requests.
-    leaked: the services and operations that are exceptions to `nesting`.
     unmarked_streams: the services and RPC methods that are streams, although their spans do not say so.
     over_budget: the services that had more span names than their budget.
+    has_corrections: whether the rollups have rows that take back earlier ones.
     """
 
     workloads: Mapping[str, str]
     sidecars_until: Mapping[str, ByEnvironment]
     libraries_until: Mapping[str, ByEnvironment]
-    nesting: Sequence[str]
-    leaked: Sequence[tuple[str, str]]
     unmarked_streams: Sequence[tuple[str, str]]
     over_budget: frozenset[str]
     has_streams: bool
+    has_corrections: bool
 
     def is_sidecar(self, service: str) -> bool:
         """Return whether only a sidecar has this name."""
@@ -140,15 +135,12 @@ def _select_days(time_range: TimeRange, now: int) -> TimeRange:
 async def _load(reader: Reader, days: TimeRange) -> Roles:
     parameters = {"first": days.start // SECOND_NS, "last": days.end // SECOND_NS}
     rows = await reader.rows_with(SMALL_READ, _SQL, parameters)
-
-    async def read_if(column: str, sql: str) -> Sequence[_Row]:
-        return await reader.rows_with(SMALL_READ, sql, parameters) if any(row[column] for row in rows) else []
-
-    streams, undecided = await read_if("has_long_calls", _STREAMS_SQL), await read_if("has_undecided", _UNDECIDED_SQL)
-    return _find_roles({row["name"]: row for row in rows}, streams, undecided)
+    has_long_calls = any(row["has_long_calls"] for row in rows)
+    streams = await reader.rows_with(SMALL_READ, _STREAMS_SQL, parameters) if has_long_calls else []
+    return _find_roles({row["name"]: row for row in rows}, streams)
 
 
-def _find_roles(services: Mapping[str, _Row], streams: Sequence[_Row], undecided: Sequence[_Row]) -> Roles:
+def _find_roles(services: Mapping[str, _Row], streams: Sequence[_Row]) -> Roles:
     workloads = {
         name: name if row["has_own_requests"] else row["workload_name"]
         for name, row in services.items()
@@ -166,17 +158,14 @@ def _find_roles(services: Mapping[str, _Row], streams: Sequence[_Row], undecided
     libraries_until = {
         name: until for name, row in services.items() if (until := _find_ends(row["library_days"], request_days[name]))
     }
-    nesting = sorted({row["service"] for row in undecided if row["is_nested"]})
-    leaked = [(row["service"], row["operation"]) for row in undecided if not row["is_nested"]]
     return Roles(
         workloads=workloads,
         sidecars_until=sidecars_until,
         libraries_until=libraries_until,
-        nesting=nesting,
-        leaked=[(service, operation) for service, operation in leaked if service in nesting],
         unmarked_streams=[(row["service"], row["operation"]) for row in streams],
         over_budget=frozenset(name for name, row in services.items() if row["is_over_budget"]),
         has_streams=bool(streams) or any(row["has_streams"] for row in services.values()),
+        has_corrections=any(row["has_corrections"] for row in services.values()),
     )
 
 

@@ -44,7 +44,8 @@ class CopiedTable:
 SPANS = CopiedTable(
     "spans_v2",
     "important_spans",
-    "cityHash64(trace_id, span_id, parent_span_id, ts, duration, kind, resource_id, name, attributes, events)",
+    """cityHash64(trace_id, span_id, parent_span_id, toUnixTimestamp64Nano(ts) + clock_offset, duration, kind, service,
+        name, attributes, events)""",
 )
 LOGS = CopiedTable("logs", "important_logs", "cityHash64(trace_id, ts, arrived, position)")
 

@@ -37,7 +37,7 @@ SELECT trace_id, spans, first, last, corrected, truncated, uses, root.missing
 FROM trace_index
 PREWHERE tenant = {{tenant:String}} AND {TRACE_ID_IN}
 """
-_EXTENT_ROW = struct.Struct("<16sQqqQQH?")
+_EXTENT_ROW = struct.Struct("<16sqqqqqH?")
 _SIZES_SQL = """
 SELECT
     lower(hex(trace_id)) AS id, count() AS spans,

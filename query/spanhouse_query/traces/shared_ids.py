@@ -5,6 +5,8 @@ The collector resolves them within a request. These remain if the spans arrive i
 - A part of a span is an INTERNAL span with the same id that is its own parent or has no duration.
 - The children of a shared server span refer to the id that it shares with its client.
 - A server span has the id of its client, if nothing told the collector that there is a client.
+
+Copies of a span have equal ids too, until a correction deletes them.
 """
 
 from collections import defaultdict
@@ -50,7 +52,7 @@ def has_shared_ids(span_ids: Sequence[str]) -> bool:
 
 
 def resolve_shared_ids(nodes: Sequence[SpanNode]) -> list[ResolvedSpan]:
-    """Return the spans of one trace in their order, without the parts that belong to one of them."""
+    """Return the spans of one trace in their order, without copies and the parts that belong to one of them."""
     client_ids = {node.id for node in nodes if node.kind in ("client", "producer")}
     spans = [ResolvedSpan(position, *_ids(node, client_ids), []) for position, node in enumerate(nodes)]
     by_id: defaultdict[str, list[ResolvedSpan]] = defaultdict(list)
@@ -63,8 +65,11 @@ def resolve_shared_ids(nodes: Sequence[SpanNode]) -> list[ResolvedSpan]:
         in_service = [span for span in candidates if nodes[span.position].service == node.service]
         return min(in_service, key=lambda span: abs(node.start - nodes[span.position].start), default=None)
 
-    resolved = []
+    resolved, seen = [], set()
     for span, node in zip(spans, nodes, strict=True):
+        if node in seen and not node.is_part:
+            continue
+        seen.add(node)
         if node.is_part:
             related = by_id.get(node.id, [])
             main = find_nearest(node, related) or (related[0] if related and _lacks_service(node) else None)

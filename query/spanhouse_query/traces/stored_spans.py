@@ -204,7 +204,8 @@ async def _read_lines(context: RequestContext, extent: TraceExtent, span_range: 
 async def _read_whole_traces(context: RequestContext, extent: TraceExtent) -> list[_Lines]:
     """Read the traces that are not cached, because users open the results of a search, and dashboards repeat it.
 
-    Spans never change and are stored before the index counts them, so that this number is the version of a trace.
+    Spans are stored before the index counts them, so that this number is the version of a trace. It falls when copies
+    are deleted, so a trace with repeated ids is not cached.
     """
     cache = context.cache
     cached = {trace_id: cache.get(("trace", trace_id), _Lines, size) for trace_id, size in extent.sizes.items()}
@@ -219,7 +220,7 @@ async def _read_whole_traces(context: RequestContext, extent: TraceExtent) -> li
         result = await _read_lines(context, missing, None, ALL_COLUMNS)
         traces = _group_by_trace(result.lines)
     for trace_id, size in missing.sizes.items():
-        if len(traces[trace_id]) == size:
+        if len({line.split(b",", 3)[2] for line in traces[trace_id]}) == len(traces[trace_id]) == size:
             cache.put(("trace", trace_id), _Lines(traces[trace_id], result.uses), size)
     return [*parts, result]
 

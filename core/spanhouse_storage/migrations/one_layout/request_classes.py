@@ -9,6 +9,8 @@ what is known about its service:
     any other                             a request         request
     any                                   not a request     none
 
+Release 0.6.0 left the entry types `local` and `step` to its queries. Such a row gets their verdict.
+
 A rollup also gets the environment of its service, if that had only one. The class is in the key of rollups, so their
 tables are copied and exchanged. `red_1d` comes last, so that a repeated run finds the same facts about the services.
 """
@@ -17,7 +19,9 @@ tables are copied and exchanged. `red_1d` comes last, so that a repeated run fin
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from datetime import date
 
+from spanhouse_storage.migrations.one_layout.nested_operations import IS_UNDECIDED, NestedOperations
 from spanhouse_storage.migrations.preconditions import require_exchange, require_space, require_visible_rows
 from spanhouse_storage.migrations.progress import Progress
 from spanhouse_storage.migrations.upgrade import Upgrade
@@ -26,7 +30,7 @@ from spanhouse_storage.sql import literal
 
 _ROLLUPS = {"red_1m": "minute", "red_1h": "hour", "red_1d": "day"}
 _SPAN_TABLES = ("spans_v2", "important_spans")
-_IS_OLD = "entry_type = 'unknown'"
+_IS_OLD = f"(entry_type = 'unknown' OR {IS_UNDECIDED})"
 _SERVICE = "concat(tenant, '/', service)"
 _SERVICES = f"""
 SELECT {_SERVICE}::String AS name,
@@ -68,9 +72,11 @@ class _Services:
 
     workload: str
     only_calls: str
+    operations: NestedOperations
 
-    def new_columns(self, *, is_request: str, is_root: str) -> dict[str, str]:
-        """Return the new values of a row that has no entry type, and perhaps no class."""
+    def new_columns(self, day: str, *, name: str, is_request: str, is_root: str) -> dict[str, str]:
+        """Return the new values of a row of a day in ISO format. name: the column with the name of its span."""
+        is_nested = self.operations.is_nested((date.fromisoformat(day) - date(1970, 1, 1)).days, name)
         new_class = f"""multiIf(
             NOT ({is_request}), 'none',
             {self.workload} != '', if(kind = 'server', 'sidecar', 'none'),
@@ -78,9 +84,13 @@ class _Services:
             'request')"""
         entry_type = f"multiIf(NOT ({is_request}), if(kind = 'server', 'nested', 'none'), {is_root}, 'root', 'remote')"
         return {
-            "class": f"if(class = 'unknown', {new_class}, class::String)",
+            "class": f"multiIf(class = 'unknown', {new_class}, {is_nested}, 'none', class::String)",
             "workload": f"if(class = 'unknown', {self.workload}, workload)",
-            "entry_type": f"if({_IS_OLD}, {entry_type}, entry_type::String)",
+            "entry_type": f"""multiIf(
+                entry_type = 'unknown', {entry_type},
+                {is_nested}, if(entry_type = 'local', 'nested', 'none'),
+                {IS_UNDECIDED}, 'remote',
+                entry_type::String)""",
         }
 
 
@@ -122,19 +132,20 @@ async def _read_services(upgrade: Upgrade) -> _Services:
     return _Services(
         workload=f"transform({_SERVICE}::String, [{names}], [{values}], '')",
         only_calls=f"{_SERVICE} IN [{', '.join(map(literal, scripts))}]",
+        operations=await NestedOperations.read(upgrade),
     )
 
 
 async def _classify_spans(upgrade: Upgrade, table: str, services: _Services) -> None:
     is_root = "parent_span_id = toFixedString('', 8)"
     is_request = f"kind IN ('server', 'consumer') AND NOT bitTest(marks, 4) OR {is_root}"
-    columns = services.new_columns(is_request=is_request, is_root=is_root)
-    changes = ", ".join(f"{name} = {value}" for name, value in columns.items())
     days = await upgrade.rows(
         f"SELECT _partition_id AS day, count() AS spans FROM {upgrade.all_rows(table)} WHERE {_IS_OLD} GROUP BY day"
     )
     progress = Progress(f"classifying {table}", sum(day["spans"] for day in days), upgrade.report)
     for day in days:
+        columns = services.new_columns(day["day"], name="name", is_request=is_request, is_root=is_root)
+        changes = ", ".join(f"{name} = {value}" for name, value in columns.items())
         await upgrade.mutate(table, f"UPDATE {changes} IN PARTITION ID {literal(day['day'])} WHERE {_IS_OLD}")
         progress.advance(day["spans"])
 
@@ -156,10 +167,11 @@ async def _copy_rollup(upgrade: Upgrade, table: str, copy: str, time: str, servi
         days = await upgrade.rows(_DAYS.format(**counts))
 
     columns = await upgrade.list_columns(table)
-    new_values = services.new_columns(is_request="entry", is_root="kind NOT IN ('server', 'consumer')")
-    new_values["environment"] = "if(class = 'unknown', only_environment, environment)"
+    is_root = "kind NOT IN ('server', 'consumer')"
     progress = Progress(f"classifying {table}", sum(day["source_rows"] for day in days), upgrade.report)
     for day in days:
+        new_values = services.new_columns(day["date"], name="operation", is_request="entry", is_root=is_root)
+        new_values["environment"] = "if(class = 'unknown', only_environment, environment)"
         select = _select_day(upgrade, table, time, day, [new_values.get(column, column) for column in columns])
         await upgrade.insert(copy, ", ".join(columns), select, day["shard"], {"min_insert_block_size_rows": 100_000})
         progress.advance(day["source_rows"])

@@ -76,6 +76,24 @@ DROP TABLE IF EXISTS displaced_spans SYNC;
 DROP TABLE IF EXISTS spans SYNC SETTINGS max_table_size_to_drop = 0;
 DROP TABLE IF EXISTS call_halves SYNC SETTINGS max_table_size_to_drop = 0;
 
+-- Corrections of spans whose relatives were in other segments. Stored spans stay as they are.
+ALTER TABLE spans_v2 ADD COLUMN IF NOT EXISTS seeks UInt16 CODEC(ZSTD(1)), ADD COLUMN IF NOT EXISTS counting UInt32 CODEC(ZSTD(1));
+ALTER TABLE spans_v2 MODIFY SETTING finished_mutations_to_keep = 1;
+ALTER TABLE important_spans ADD COLUMN IF NOT EXISTS seeks UInt16 CODEC(ZSTD(1)), ADD COLUMN IF NOT EXISTS counting UInt32 CODEC(ZSTD(1));
+ALTER TABLE arrivals MODIFY COLUMN spans Int32, MODIFY COLUMN call_spans Int32, ADD COLUMN IF NOT EXISTS seeks UInt16;
+CREATE TABLE IF NOT EXISTS corrections
+(
+    id UInt8,
+    number UInt64,
+    tenant String,
+    plan String CODEC(ZSTD(1)),
+    watermark Int64
+)
+ENGINE = ReplacingMergeTree(number)
+ORDER BY id
+SETTINGS fsync_after_insert = 1, fsync_part_directory = 1, min_compressed_bytes_to_fsync_after_merge = 1,
+    non_replicated_deduplication_window = 1000, auto_statistics_types = '', default_compression_codec = 'ZSTD(1)';
+
 -- Pinned traces outlive the other copies of their day.
 ALTER TABLE important_spans ADD COLUMN IF NOT EXISTS is_pinned UInt8;
 ALTER TABLE important_logs ADD COLUMN IF NOT EXISTS is_pinned UInt8;
@@ -99,7 +117,10 @@ ENGINE = AggregatingMergeTree
 ORDER BY (tenant, metric, series)
 SETTINGS fsync_after_insert = 1, fsync_part_directory = 1, min_compressed_bytes_to_fsync_after_merge = 1;
 
--- The durations of failed spans.
-ALTER TABLE red_1d ADD COLUMN IF NOT EXISTS failed_buckets SimpleAggregateFunction(sumMap, Map(Int16, Float64));
-ALTER TABLE red_1h ADD COLUMN IF NOT EXISTS failed_buckets SimpleAggregateFunction(sumMap, Map(Int16, Float64));
-ALTER TABLE red_1m ADD COLUMN IF NOT EXISTS failed_buckets SimpleAggregateFunction(sumMap, Map(Int16, Float64));
+-- The durations of failed spans, and the number of corrections.
+ALTER TABLE red_1d ADD COLUMN IF NOT EXISTS failed_buckets SimpleAggregateFunction(sumMap, Map(Int16, Float64)),
+    ADD COLUMN IF NOT EXISTS corrections SimpleAggregateFunction(sum, UInt64);
+ALTER TABLE red_1h ADD COLUMN IF NOT EXISTS failed_buckets SimpleAggregateFunction(sumMap, Map(Int16, Float64)),
+    ADD COLUMN IF NOT EXISTS corrections SimpleAggregateFunction(sum, UInt64);
+ALTER TABLE red_1m ADD COLUMN IF NOT EXISTS failed_buckets SimpleAggregateFunction(sumMap, Map(Int16, Float64)),
+    ADD COLUMN IF NOT EXISTS corrections SimpleAggregateFunction(sum, UInt64);

@@ -1,0 +1,80 @@
+"""The background job that makes requests depend only on the set of stored spans (docs/adr/0029)."""
+
+from itertools import groupby
+from operator import attrgetter
+
+from anyio import CapacityLimiter
+from spanhouse_storage import Store
+from spanhouse_storage.table_watch import TableWatch
+
+from spanhouse_collector.background_job import BackgroundJob
+from spanhouse_collector.config import RollupConfig
+from spanhouse_collector.corrections.extents import ExtentReader, minutes_of
+from spanhouse_collector.corrections.journal import Journal
+from spanhouse_collector.corrections.pairs import PairSearch
+from spanhouse_collector.corrections.reading import Judge, divide
+from spanhouse_collector.corrections.relatives import RelativeSearch
+from spanhouse_collector.corrections.segments import Segments
+from spanhouse_collector.corrections.terms import Trace
+from spanhouse_collector.edges.task_matcher import rollup_limits
+from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
+
+
+class Corrections(BackgroundJob):
+    """Repeatedly corrects the traces whose new spans have relatives or copies in other segments.
+
+    `Segments` lists the new spans, and `RelativeSearch` and `PairSearch` find these traces. `Judge` makes a plan from
+    their stored spans, which `Journal` carries out. inserting: see `EdgeRollup`.
+    """
+
+    def __init__(
+        self, store: Store, config: RollupConfig, inserting: CapacityLimiter, metrics: CollectorMetrics
+    ) -> None:
+        # Like a minute of the map, a span waits for the exports of its other processes.
+        interval, limits = max(config.every, config.settle), rollup_limits(config)
+        super().__init__("correct spans", interval, store, limits, failures=metrics.correction_failures)
+        self._metrics = metrics
+        self._journal = Journal(store, limits, inserting)
+        self._relatives, self._pairs = RelativeSearch(store, limits), PairSearch(store, limits)
+        self._extents, self._judge = ExtentReader(store, limits), Judge(store, limits)
+        self.forget_progress()
+
+    def forget_progress(self) -> None:
+        self._watch = TableWatch(self._store, "arrivals")
+        self._segments: Segments | None = None
+        self._orphaned: set[Trace] = set()
+
+    def is_due(self) -> bool:
+        return self._watch.has_changed() or bool(self._orphaned)
+
+    async def step(self) -> None:
+        if self._store.history_since or not self._store.telemetry_gate.is_open:  # `promote` copies the history
+            return self.forget_progress()
+        self._watch.begin()
+        if self._segments is None or self._job.is_failing:
+            await self._journal.resume()
+        segments = self._segments = self._segments or Segments(self._store, self._limits, self._journal.watermark)
+        new = await segments.read_new()
+        if new.tenants:
+            await self._journal.wait_for_spans()
+        found = await self._relatives.find(new, self._orphaned)
+        for tenant, traces in groupby(sorted(found.traces | await self._pairs.find(new)), attrgetter("tenant")):
+            await self._correct(tenant, set(traces))
+        self._orphaned = found.orphaned
+        segments.confirm()
+        await self._journal.save(segments.watermark)
+        return self._watch.confirm()
+
+    async def _correct(self, tenant: str, traces: set[Trace]) -> None:
+        """Correct some traces and their partners. The verdict of a partner needs the batches of its other messages."""
+        extents = await self._extents.read(traces)
+        groups = await self._pairs.read_groups(tenant, minutes_of(extents.values()))
+        for part in divide(extents):
+            judged = groups.widen(part)
+            context = groups.widen(groups.widen(judged)) - judged
+            partners = await self._extents.read((judged | context) - part)
+            plan = await self._judge.plan(tenant, {trace: extents[trace] for trace in part} | partners, context)
+            if plan.mutations:
+                await self._journal.carry_out(tenant, plan)
+                self._metrics.corrected_spans.inc(plan.changed)
+                self._metrics.deleted_copies.inc(plan.deleted)

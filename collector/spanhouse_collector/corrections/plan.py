@@ -1,0 +1,102 @@
+"""The writes of one correction. Each can be repeated: mutations name the old verdict, and blocks have a token."""
+
+# ruff: noqa: S608 - only constants, encoded arrays and quoted values are inserted into statements
+
+import uuid
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from itertools import batched
+from typing import Any, NamedTuple
+
+import numpy as np
+from pydantic import BaseModel, ConfigDict
+from spanhouse_calls.regions import array_literal
+from spanhouse_runtime.units import DAY_NS
+from spanhouse_storage.cluster.layout import Layout
+from spanhouse_storage.ingest.native import Blocks
+from spanhouse_storage.sql import literal
+
+ROW_KEY = "cityHash64(arrived, trace_id, span_id, counting, marks, sides, toInt8(class), toInt8(entry_type), request)"
+"""Identifies a row of `spans_v2` with its present verdict."""
+
+# The columns of a verdict that are numbers, with their types. `request` follows them.
+_NUMBERS = {"marks": "UInt8", "sides": "UInt8", "class": "Int8", "entry_type": "Int8", "counting": "UInt32"}
+_MAX_ROWS = 100_000
+_MAX_CLUSTER_ROWS = 8_000  # a node of Keeper holds 1 MiB
+
+type _Verdict = tuple[int, int, int, int, int, bytes]
+
+
+class _Change(NamedTuple):
+    """A row of `spans_v2`. new: None if it is a copy."""
+
+    key: int
+    ts: int
+    old: _Verdict
+    new: _Verdict | None
+
+
+class Plan(BaseModel):
+    """mutations: statements for `spans_v2`. blocks: for each shard. changed, deleted: numbers of spans."""
+
+    model_config = ConfigDict(frozen=True, ser_json_bytes="base64", val_json_bytes="base64")
+
+    token: str
+    mutations: list[str]
+    blocks: list[Blocks]
+    changed: int
+    deleted: int
+
+
+def build_plan(
+    layout: Layout, tenant: str, changes: Sequence[tuple[int, int, _Verdict, _Verdict | None]], blocks: list[Blocks]
+) -> Plan:
+    """Return the plan for a result of `correct_traces`."""
+    groups: defaultdict[tuple[bool, int], list[_Change]] = defaultdict(list)
+    for change in map(_Change._make, changes):
+        groups[change.new is None, change.ts // DAY_NS].append(change)
+    table, mutations = layout.local_table("spans_v2"), []
+    for (are_copies, day), group in groups.items():
+        for rows in batched(group, _MAX_CLUSTER_ROWS if layout.is_cluster else _MAX_ROWS, strict=False):
+            verb = f"DELETE FROM {table}" if are_copies else f"ALTER TABLE {table} UPDATE {', '.join(_assign(rows))}"
+            mutations.append(f"{verb} {_select(tenant, day, rows)}")
+    deleted = sum(new is None for *_, new in changes)
+    return Plan(
+        token=uuid.uuid4().hex, mutations=mutations, blocks=blocks, changed=len(changes) - deleted, deleted=deleted
+    )
+
+
+def _select(tenant: str, day: int, rows: Sequence[_Change]) -> str:
+    """Return the clauses that select some rows. They have only constants, because replicas accept no subquery."""
+    partition = str(np.datetime64(day, "D")).replace("-", "")
+    times = [row.ts for row in rows]
+    first, last = (f"fromUnixTimestamp64Nano({time}, 'UTC')" for time in (min(times), max(times)))
+    return (
+        f"IN PARTITION ID '{partition}' WHERE tenant = {literal(tenant)} AND ts BETWEEN {first} AND {last}"
+        f" AND {ROW_KEY} IN ({_array('UInt64', [row.key for row in rows])})"
+    )
+
+
+def _assign(rows: Sequence[_Change]) -> Iterator[str]:
+    """Yield an assignment for each column that changes in one of the rows."""
+    for position, (column, type_) in enumerate(_NUMBERS.items()):
+        if values := _list_changes(rows, position):
+            yield f"{column} = {_look_up(values, type_, f'to{type_}({column})')}"
+    if names := _list_changes(rows, len(_NUMBERS)):
+        numbers = {name: number for number, name in enumerate(set(names.values()), 1)}
+        number = _look_up({key: numbers[name] for key, name in names.items()}, "UInt32", "toUInt32(0)")
+        texts = ", ".join(f"unhex('{name.hex()}')" for name in numbers)
+        yield f"request = transform({number}, range(1, {len(numbers) + 1}), [{texts}], request::String)"
+
+
+def _list_changes(rows: Sequence[_Change], position: int) -> dict[int, Any]:
+    """Return the new value of a column by the key of each row in which it differs."""
+    return {row.key: row.new[position] for row in rows if row.new and row.new[position] != row.old[position]}
+
+
+def _look_up(values: dict[int, int], type_: str, default: str) -> str:
+    return f"transform({ROW_KEY}, {_array('UInt64', list(values))}, {_array(type_, list(values.values()))}, {default})"
+
+
+def _array(type_: str, values: Sequence[int]) -> str:
+    return array_literal(type_, np.array(values, type_.lower()))

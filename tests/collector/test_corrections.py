@@ -1,0 +1,229 @@
+"""After the corrections, the tables are those of one segment with the same spans."""
+
+import random
+import secrets
+import time
+from collections import Counter
+from contextlib import suppress
+from itertools import count
+
+import anyio
+import pytest
+from anyio import CapacityLimiter
+from prometheus_client import CollectorRegistry
+from spanhouse_collector.config import RollupConfig
+from spanhouse_collector.corrections.job import Corrections
+from spanhouse_collector.corrections.reading import Judge
+from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
+from spanhouse_storage.config import SpanOverrides
+
+from tests.support import field_traces
+from tests.support import related_spans as shapes
+from tests.support.effort import IS_RELEASE
+from tests.support.field_traces import Trace
+from tests.support.spans import CLIENT, SECOND, SERVER, frame, group_by_service, request, segment, span
+
+pytestmark = [pytest.mark.anyio, pytest.mark.slow]
+
+MINUTE = 60 * SECOND
+OF_TENANT = "WHERE tenant = {tenant:String}"
+RED_KEY = "service, operation, kind, entry, environment, class, request, workload, entry_type"
+RED_SUMS = """toInt64(sum(spans)) AS total, round(sum(requests), 6), round(sum(errors), 6), round(sum(implied_errors), 6),
+    round(sum(graphql_errors), 6), round(sum(duration_sum), -3), mapFilter((k, v) -> abs(v) > 1e-6, sumMap(buckets))::String,
+    mapFilter((k, v) -> abs(v) > 1e-6, sumMap(failed_buckets))::String"""
+CONTENTS = {
+    "spans": f"""SELECT service, name, hex(trace_id), hex(span_id), class, entry_type, request, marks, bitTest(sides, 4)
+        FROM spans_v2 {OF_TENANT} ORDER BY ALL""",
+    **{
+        table: f"SELECT {time}, {RED_KEY}, {RED_SUMS} FROM {table} {OF_TENANT} GROUP BY ALL HAVING total != 0 ORDER BY ALL"
+        for table, time in (("red_1m", "minute"), ("red_1d", "day"))
+    },
+    "index": f"SELECT hex(trace_id), sum(spans), sum(errors) FROM trace_index {OF_TENANT} GROUP BY ALL ORDER BY ALL",
+    "arrivals": f"SELECT minute, sum(spans) FROM arrivals {OF_TENANT} GROUP BY ALL ORDER BY ALL",
+}
+
+
+def create_job(store):
+    return Corrections(store, RollupConfig(), CapacityLimiter(1), CollectorMetrics(CollectorRegistry()))
+
+
+@pytest.fixture
+def send(store, tmp_path):
+    def send(tenant, *batches):
+        for spans in batches:
+            path = tmp_path / secrets.token_hex(8)
+            path.write_bytes(segment([request(group_by_service(spans)).SerializeToString()], tenant=tenant))
+            store.insert_segment(path, path.name)
+
+    return send
+
+
+async def settle(job):
+    await job.step()
+    await job.step()
+
+
+def assert_as_whole(store):
+    """Compare the tenant `parts` with the tenant `whole`."""
+    for name, sql in CONTENTS.items():
+        whole, parts = ([tuple(row.values()) for row in store.rows(sql, {"tenant": t})] for t in ("whole", "parts"))
+        assert whole
+        assert [row for row in parts if row not in whole] == [row for row in whole if row not in parts], name
+        assert len(parts) == len(whole), name
+
+
+@pytest.mark.parametrize("seed", range(5 if IS_RELEASE else 1))
+@pytest.mark.parametrize("has_flags", [True, False], ids=["flags", "no flags"])
+@pytest.mark.parametrize("age", [20 * SECOND, 30 * MINUTE], ids=["timely", "late"])
+async def test_shuffled_and_repeated_spans_give_the_rows_of_one_segment(store, send, age, has_flags, seed):
+    generator, job = random.Random(seed), create_job(store)
+    spans = shapes.all_shapes(generator, time.time_ns() - age, has_flags=has_flags)
+    send("whole", spans)
+
+    for batch in shapes.shuffled_batches(generator, spans, 6):
+        send("parts", batch)
+        if generator.random() < 0.6:
+            await job.step()
+    await settle(job)
+
+    assert_as_whole(store)
+
+
+@pytest.mark.parametrize("order", [1, -1], ids=["by their ends", "reversed"])
+@pytest.mark.parametrize("shape", [shapes.long_request, shapes.late_step, shapes.graphql, shapes.batch, shapes.mcp])
+async def test_spans_that_arrive_one_by_one_when_they_end(store, send, shape, order):
+    job, trace = create_job(store), Trace(time.time_ns() - SECOND)
+    shape(trace, fails=True)
+    send("whole", trace)
+
+    for pair in sorted(trace, key=lambda pair: order * pair[1].end_time_unix_nano):
+        send("parts", [pair])
+        await job.step()
+    await job.step()
+
+    assert_as_whole(store)
+
+
+class Killed(BaseException):
+    pass
+
+
+@pytest.mark.parametrize("writes", range(8))
+async def test_correction_is_applied_once_after_a_kill(store, send, monkeypatch, writes):
+    """Its writes are the journal, two mutations, three blocks and the journal again."""
+    shapes.graphql(trace := Trace(time.time_ns()), fails=True)
+    send("whole", trace)
+    job = create_job(store)
+    await job.step()
+    send("parts", trace[:3], trace[3:], trace[2:3])
+    remaining = count(writes, -1)
+
+    def kill_before(write):
+        def counted(*arguments, **options):
+            if next(remaining) == 0:
+                raise Killed
+            return write(*arguments, **options)
+
+        return counted
+
+    with monkeypatch.context() as patch, suppress(Killed):
+        for owner, name in ((store, "insert_block"), (store.queries, "insert"), (store.queries, "execute")):
+            patch.setattr(owner, name, kill_before(getattr(owner, name)))
+        await job.step()
+    shapes.graphql(later := Trace(time.time_ns()))
+    send("whole", later)
+    send("parts", later[3:], later[:3])
+    await settle(create_job(store))
+
+    assert_as_whole(store)
+
+
+async def test_two_leaders_correct_once(store, send):
+    shapes.graphql(trace := Trace(time.time_ns()), fails=True)
+    jobs = create_job(store), create_job(store)
+    for job in jobs:
+        await job.step()
+    send("whole", trace)
+    send("parts", trace[:3], trace[3:], trace)
+
+    async with anyio.create_task_group() as group:
+        for job in jobs:
+            group.start_soon(job.attempt)
+    for job in jobs:
+        assert await job.run_now()
+
+    assert_as_whole(store)
+
+
+@pytest.mark.parametrize("order", [1, -1])
+async def test_copy_that_has_failed_stays(store, send, order):
+    passed = span("GET /", kind=SERVER)
+    failed = span("GET /", trace_id=passed.trace_id, span_id=passed.span_id, kind=SERVER, error=True)
+    failed.start_time_unix_nano, failed.end_time_unix_nano = passed.start_time_unix_nano, passed.end_time_unix_nano
+    send("whole", [("web", passed), ("web", failed)][::order])
+    send("parts", *[[("web", passed)], [("web", failed)]][::order])
+    await settle(create_job(store))
+
+    assert_as_whole(store)
+    assert store.rows("SELECT DISTINCT status FROM spans_v2") == [{"status": "error"}]
+
+
+async def test_other_spans_with_the_id_of_a_span_stay(store, send):
+    client = span("get", kind=CLIENT)
+    ids = {"trace_id": client.trace_id, "span_id": client.span_id, "start": client.start_time_unix_nano}
+    server, longer = span("get", kind=SERVER, **ids), span("get", kind=CLIENT, duration=SECOND, **ids)
+    parts = [span("", parent=client.span_id, duration=0, attributes={"tag": value}, **ids) for value in "ab"]
+    spans = [("web", client), ("cart", client), ("cart", server), ("web", longer), *(("web", part) for part in parts)]
+    send("whole", spans)
+    send("parts", spans[:-1], spans[::-1])
+    await settle(create_job(store))
+
+    assert_as_whole(store)
+    assert store.rows("SELECT DISTINCT count() AS spans FROM spans_v2 GROUP BY tenant") == [{"spans": 6}]
+
+
+async def test_copy_with_a_wrong_clock_is_found_in_another_minute(store, tmp_path):
+    body = request({"web": [span(kind=SERVER, start=SECOND)]}).SerializeToString()
+    job = create_job(store)
+    for age in (10 * MINUTE, 0):
+        (path := tmp_path / str(age)).write_bytes(frame(body, received_at=time.time_ns() - age))
+        store.insert_segment(path, secrets.token_hex(8))
+        await job.step()
+
+    assert store.rows("SELECT count() AS spans, (SELECT sum(requests) FROM red_1d) AS requests FROM spans_v2") == [
+        {"spans": 1, "requests": 1}
+    ]
+
+
+async def test_count_is_taken_back_under_the_name_of_its_budget(store, send):
+    service = secrets.token_hex(4)
+    spans = [(service, span(f"GET /orders/{number:04}", kind=SERVER)) for number in range(2100)]
+    send("parts", spans, spans[::2])
+    await settle(create_job(store))
+
+    rows = store.rows("SELECT operation, sum(requests) AS total FROM red_1m GROUP BY operation ORDER BY total DESC")
+    assert rows[0] == {"operation": "GET /orders/(id)", "total": 100}
+    assert Counter(row["total"] for row in rows[1:]) == {1: 2000}
+
+
+async def test_role_of_a_rule_stays_after_the_rule_has_gone(store, send):
+    shapes.two_instrumentations(trace := Trace(time.time_ns()))
+    overrides, store.span_overrides = store.span_overrides, SpanOverrides([("shop:GET /cart", "request")])
+    send("whole", trace)
+    send("parts", trace[-1:], trace[:-1], trace)
+    store.span_overrides = overrides
+    await settle(create_job(store))
+
+    assert_as_whole(store)
+
+
+async def test_split_traces_that_need_no_correction_are_not_read(store, send, monkeypatch):
+    monkeypatch.delattr(Judge, "plan")
+    trace = Trace(time.time_ns(), has_flags=False)
+    for shape in (field_traces.model, field_traces.message, field_traces.proxy):
+        shape(trace)
+    send("parts", *([pair] for pair in trace))
+
+    await settle(create_job(store))
+
+    assert store.rows("SELECT max(corrections) AS most FROM red_1m") == [{"most": 0}]
