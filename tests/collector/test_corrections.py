@@ -28,14 +28,16 @@ pytestmark = [pytest.mark.anyio, pytest.mark.slow]
 MINUTE = 60 * SECOND
 OF_TENANT = "WHERE tenant = {tenant:String}"
 RED_KEY = "service, operation, kind, entry, environment, class, request, workload, entry_type"
-RED_SUMS = """toInt64(sum(spans)) AS total, round(sum(requests), 6), round(sum(errors), 6), round(sum(implied_errors), 6),
-    round(sum(graphql_errors), 6), round(sum(duration_sum), -3), mapFilter((k, v) -> abs(v) > 1e-6, sumMap(buckets))::String,
+RED_SUMS = """toInt64(sum(spans)) AS total, round(sum(requests), 6), round(sum(duration_sum), -3),
+    round(sum(errors), 6), round(sum(implied_errors), 6), round(sum(graphql_errors), 6),
+    mapFilter((k, v) -> abs(v) > 1e-6, sumMap(buckets))::String,
     mapFilter((k, v) -> abs(v) > 1e-6, sumMap(failed_buckets))::String"""
+NOT_EMPTY = "GROUP BY ALL HAVING total != 0 ORDER BY ALL"
 CONTENTS = {
     "spans": f"""SELECT service, name, hex(trace_id), hex(span_id), class, entry_type, request, marks, bitTest(sides, 4)
         FROM spans_v2 {OF_TENANT} ORDER BY ALL""",
     **{
-        table: f"SELECT {time}, {RED_KEY}, {RED_SUMS} FROM {table} {OF_TENANT} GROUP BY ALL HAVING total != 0 ORDER BY ALL"
+        table: f"SELECT {time}, {RED_KEY}, {RED_SUMS} FROM {table} {OF_TENANT} {NOT_EMPTY}"
         for table, time in (("red_1m", "minute"), ("red_1d", "day"))
     },
     "index": f"SELECT hex(trace_id), sum(spans), sum(errors) FROM trace_index {OF_TENANT} GROUP BY ALL ORDER BY ALL",
@@ -43,8 +45,8 @@ CONTENTS = {
 }
 
 
-def create_job(store):
-    return Corrections(store, RollupConfig(), CapacityLimiter(1), CollectorMetrics(CollectorRegistry()))
+def create_job(store, settle=0):
+    return Corrections(store, RollupConfig(settle=settle), CapacityLimiter(1), CollectorMetrics(CollectorRegistry()))
 
 
 @pytest.fixture
@@ -56,11 +58,6 @@ def send(store, tmp_path):
             store.insert_segment(path, path.name)
 
     return send
-
-
-async def settle(job):
-    await job.step()
-    await job.step()
 
 
 def assert_as_whole(store):
@@ -84,7 +81,7 @@ async def test_shuffled_and_repeated_spans_give_the_rows_of_one_segment(store, s
         send("parts", batch)
         if generator.random() < 0.6:
             await job.step()
-    await settle(job)
+    await job.step()
 
     assert_as_whole(store)
 
@@ -99,7 +96,6 @@ async def test_spans_that_arrive_one_by_one_when_they_end(store, send, shape, or
     for pair in sorted(trace, key=lambda pair: order * pair[1].end_time_unix_nano):
         send("parts", [pair])
         await job.step()
-    await job.step()
 
     assert_as_whole(store)
 
@@ -133,7 +129,7 @@ async def test_correction_is_applied_once_after_a_kill(store, send, monkeypatch,
     shapes.graphql(later := Trace(time.time_ns()))
     send("whole", later)
     send("parts", later[3:], later[:3])
-    await settle(create_job(store))
+    await create_job(store).step()
 
     assert_as_whole(store)
 
@@ -162,7 +158,7 @@ async def test_copy_that_has_failed_stays(store, send, order):
     failed.start_time_unix_nano, failed.end_time_unix_nano = passed.start_time_unix_nano, passed.end_time_unix_nano
     send("whole", [("web", passed), ("web", failed)][::order])
     send("parts", *[[("web", passed)], [("web", failed)]][::order])
-    await settle(create_job(store))
+    await create_job(store).step()
 
     assert_as_whole(store)
     assert store.rows("SELECT DISTINCT status FROM spans_v2") == [{"status": "error"}]
@@ -176,7 +172,7 @@ async def test_other_spans_with_the_id_of_a_span_stay(store, send):
     spans = [("web", client), ("cart", client), ("cart", server), ("web", longer), *(("web", part) for part in parts)]
     send("whole", spans)
     send("parts", spans[:-1], spans[::-1])
-    await settle(create_job(store))
+    await create_job(store).step()
 
     assert_as_whole(store)
     assert store.rows("SELECT DISTINCT count() AS spans FROM spans_v2 GROUP BY tenant") == [{"spans": 6}]
@@ -199,7 +195,7 @@ async def test_count_is_taken_back_under_the_name_of_its_budget(store, send):
     service = secrets.token_hex(4)
     spans = [(service, span(f"GET /orders/{number:04}", kind=SERVER)) for number in range(2100)]
     send("parts", spans, spans[::2])
-    await settle(create_job(store))
+    await create_job(store).step()
 
     rows = store.rows("SELECT operation, sum(requests) AS total FROM red_1m GROUP BY operation ORDER BY total DESC")
     assert rows[0] == {"operation": "GET /orders/(id)", "total": 100}
@@ -212,7 +208,7 @@ async def test_role_of_a_rule_stays_after_the_rule_has_gone(store, send):
     send("whole", trace)
     send("parts", trace[-1:], trace[:-1], trace)
     store.span_overrides = overrides
-    await settle(create_job(store))
+    await create_job(store).step()
 
     assert_as_whole(store)
 
@@ -224,6 +220,16 @@ async def test_split_traces_that_need_no_correction_are_not_read(store, send, mo
         shape(trace)
     send("parts", *([pair] for pair in trace))
 
-    await settle(create_job(store))
+    await create_job(store).step()
 
     assert store.rows("SELECT max(corrections) AS most FROM red_1m") == [{"most": 0}]
+
+
+async def test_step_is_due_until_the_segments_have_settled(store, send):
+    send("parts", [("web", span())])
+    patient, hasty = create_job(store, settle=3600), create_job(store)
+    for job in (patient, hasty):
+        await job.step()
+
+    assert patient.is_due()
+    assert hasty.is_due() != store.is_embedded

@@ -33,16 +33,14 @@ def roll_up(service, **options):
     run_step(service, create_rollup(service, **options))
 
 
-def create_corrections(service, **options):
+def create_corrections(service):
     async def create():
         metrics = CollectorMetrics(CollectorRegistry())
-        return Corrections(service.store, RollupConfig(**options), CapacityLimiter(1), metrics)
+        return Corrections(service.store, RollupConfig(settle=0), CapacityLimiter(1), metrics)
 
     return service.client.portal.call(create)
 
 
 def correct(service, job=None):
-    """Run the two steps after which all stored spans count as in one segment."""
-    job = job or create_corrections(service)
-    run_step(service, job)
-    run_step(service, job)
+    """Make all stored spans count as in one segment."""
+    run_step(service, job or create_corrections(service))

@@ -9,8 +9,7 @@ from typing import NamedTuple
 import numpy as np
 from spanhouse_calls.regions import minutes_between
 
-from spanhouse_collector.background_job import DatabaseTask
-from spanhouse_collector.corrections.terms import IN_SLICE, OF_TENANTS, Trace, in_traces
+from spanhouse_collector.corrections.terms import IN_SLICE, SpanSearch, Trace, in_traces
 
 MAX_TRACE_SPANS = 100_000
 """A larger trace is not judged again, or a server that leaks its context would have it read in each step."""
@@ -19,7 +18,7 @@ _EXTENTS = Template(f"""
 SELECT tenant, trace_id, toUnixTimestamp(toStartOfMinute(min(s.first))) AS first,
     toUnixTimestamp(toStartOfMinute(max(s.last))) AS last, toInt64(sum(s.spans)) AS spans
 FROM trace_index AS s
-WHERE {OF_TENANTS} AND $traces AND cityHash64(trace_id) {IN_SLICE}
+WHERE $traces AND cityHash64(trace_id) {IN_SLICE}
 GROUP BY tenant, trace_id
 HAVING spans <= {MAX_TRACE_SPANS} AND $having
 """)
@@ -33,29 +32,24 @@ class Extent(NamedTuple):
     spans: int
 
 
-class ExtentReader(DatabaseTask):
+class ExtentReader(SpanSearch):
     async def read(self, traces: Collection[Trace]) -> dict[Trace, Extent]:
         if not traces:
             return {}
-        extents = await self._read({trace.tenant for trace in traces}, in_traces(traces), "true")
+        extents = await self._read(in_traces(traces), "true")
         return {trace: extent for trace, extent in extents.items() if trace in traces}
 
-    async def read_divided(self, tenants: Collection[str], spans: str) -> dict[Trace, Extent]:
+    async def read_divided(self, spans: str) -> dict[Trace, Extent]:
         """Return the extents of the traces of some spans, unless one segment has the whole trace among these."""
         source = f"FROM spans_v2 AS s WHERE {spans} AND cityHash64(trace_id) {IN_SLICE}"
         sizes = f"SELECT tenant, trace_id, toInt64(count()) {source} GROUP BY tenant, trace_id, arrived"
         return await self._read(
-            tenants, f"trace_id IN (SELECT trace_id {source})", f"(tenant, trace_id, spans) NOT IN ({sizes})"
+            f"trace_id IN (SELECT trace_id {source})", f"(tenant, trace_id, spans) NOT IN ({sizes})"
         )
 
-    async def _read(self, tenants: Collection[str], traces: str, having: str) -> dict[Trace, Extent]:
-        sql = _EXTENTS.substitute(traces=traces, having=having)
-        slices = await self._run_in_slices(self._rows, sql, tenants=list(tenants))
-        return {
-            Trace(row["tenant"], row["trace_id"]): Extent(row["first"], row["last"], row["spans"])
-            for rows in slices
-            for row in rows
-        }
+    async def _read(self, traces: str, having: str) -> dict[Trace, Extent]:
+        rows = await self._select(_EXTENTS.substitute(traces=traces, having=having))
+        return {Trace(row["tenant"], row["trace_id"]): Extent(row["first"], row["last"], row["spans"]) for row in rows}
 
 
 def minutes_of(extents: Iterable[Extent]) -> set[int]:

@@ -30,9 +30,10 @@ class Corrections(BackgroundJob):
     def __init__(
         self, store: Store, config: RollupConfig, inserting: CapacityLimiter, metrics: CollectorMetrics
     ) -> None:
-        # Like a minute of the map, a span waits for the exports of its other processes.
-        interval, limits = max(config.every, config.settle), rollup_limits(config)
+        # A span is examined for the last time at most three times `settle` after it was stored.
+        interval, limits = max(config.every, 2 * config.settle), rollup_limits(config)
         super().__init__("correct spans", interval, store, limits, failures=metrics.correction_failures)
+        self._settle = config.settle
         self._metrics = metrics
         self._journal = Journal(store, limits, inserting)
         self._relatives, self._pairs = RelativeSearch(store, limits), PairSearch(store, limits)
@@ -42,33 +43,33 @@ class Corrections(BackgroundJob):
     def forget_progress(self) -> None:
         self._watch = TableWatch(self._store, "arrivals")
         self._segments: Segments | None = None
-        self._orphaned: set[Trace] = set()
 
     def is_due(self) -> bool:
-        return self._watch.has_changed() or bool(self._orphaned)
+        return self._watch.has_changed()
 
     async def step(self) -> None:
         if self._store.history_since or not self._store.telemetry_gate.is_open:  # `promote` copies the history
-            return self.forget_progress()
+            self.forget_progress()
+            return
         self._watch.begin()
         if self._segments is None or self._job.is_failing:
             await self._journal.resume()
-        segments = self._segments = self._segments or Segments(self._store, self._limits, self._journal.watermark)
-        new = await segments.read_new()
-        if new.tenants:
+        if self._segments is None:
+            self._segments = Segments(self._store, self._limits, self._journal.watermark, self._settle)
+        if (new := await self._segments.read_new()).minutes:
             await self._journal.wait_for_spans()
-        found = await self._relatives.find(new, self._orphaned)
-        for tenant, traces in groupby(sorted(found.traces | await self._pairs.find(new)), attrgetter("tenant")):
-            await self._correct(tenant, set(traces))
-        self._orphaned = found.orphaned
-        segments.confirm()
-        await self._journal.save(segments.watermark)
-        return self._watch.confirm()
+            found = await self._relatives.find(new) | await self._pairs.find(new)
+            for tenant, traces in groupby(sorted(found), attrgetter("tenant")):
+                await self._correct(tenant, set(traces))
+        have_settled = self._segments.confirm()
+        await self._journal.save(self._segments.watermark)
+        if have_settled:
+            self._watch.confirm()
 
     async def _correct(self, tenant: str, traces: set[Trace]) -> None:
         """Correct some traces and their partners. The verdict of a partner needs the batches of its other messages."""
         extents = await self._extents.read(traces)
-        groups = await self._pairs.read_groups(tenant, minutes_of(extents.values()))
+        groups = await self._pairs.read_groups(minutes_of(extents.values()))
         for part in divide(extents):
             judged = groups.widen(part)
             context = groups.widen(groups.widen(judged)) - judged

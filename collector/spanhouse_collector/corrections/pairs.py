@@ -13,7 +13,7 @@ The spans with one key are a *group* if both sides are there. Their traces must 
 # ruff: noqa: S608 - only constants and encoded arrays are inserted into statements
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 from string import Template
 
 from spanhouse_runtime.units import MINUTE_S, SECOND_NS
@@ -21,7 +21,7 @@ from spanhouse_storage.semantics.span_columns import START_NS
 
 from spanhouse_collector.corrections.extents import Extent, minutes_of
 from spanhouse_collector.corrections.segments import NewSpans
-from spanhouse_collector.corrections.terms import IN_SLICE, Seeks, SpanSearch, Trace, around, in_minutes, seeking
+from spanhouse_collector.corrections.terms import IN_SLICE, Seeks, SpanSearch, Trace, in_minutes, seeking
 
 _SLOT = 10 * SECOND_NS
 _LINK_KEYS = "arrayMap((trace, span) -> cityHash64(%d, tenant, service, trace, span), links.trace_id, links.span_id)"
@@ -80,32 +80,35 @@ class PairSearch(SpanSearch):
         """Return the traces of the groups that new spans have joined."""
         minutes = new.minutes
         if new.seeks & Seeks.DISTANT:
-            sql = _LONG_SPANS.substitute(spans=f"{in_minutes(minutes)} AND {new.is_new}")
-            rows = await self._rows(sql, tenants=list(new.tenants))
+            rows = await self._rows(_LONG_SPANS.substitute(spans=f"{in_minutes(minutes)} AND {new.is_new}"))
             minutes |= minutes_of(Extent(row["first"], row["last"], 1) for row in rows)
-        groups = await self._read(new.tenants, minutes, _OPEN, new.is_new)
+        minutes = _within_reach(minutes)
+        if minutes == _within_reach(new.timely):
+            seeks = {minute: bits for minute, bits in new.recent_seeks.items() if minute in minutes}
+        else:
+            seeks = await self._read_seeks(minutes)
+        open_seeks = {minute: bits for minute, bits in seeks.items() if bits & _OPEN}
+        groups = await self._read(minutes, open_seeks, new.is_new)
         return {trace for traces, has_changed in groups if has_changed for trace in traces}
 
-    async def read_groups(self, tenant: str, minutes: Collection[int]) -> Groups:
-        """Return the groups that spans of some minutes may be in."""
-        groups = await self._read([tenant], around(minutes), _OPEN | Seeks.SERVERS_NEARBY)
-        return Groups(traces for traces, _ in groups)
+    async def read_groups(self, minutes: Collection[int]) -> Groups:
+        """Return the groups of the spans of some minutes, and those of their partners."""
+        minutes = _within_reach(_within_reach(minutes))
+        return Groups(traces for traces, _ in await self._read(minutes, await self._read_seeks(minutes)))
 
     async def _read(
-        self, tenants: Collection[str], minutes: Collection[int], bits: Seeks, is_new: str = "false"
+        self, minutes: Collection[int], seeks: Mapping[int, Seeks], is_new: str = "false"
     ) -> list[tuple[list[Trace], bool]]:
-        """Return the groups around some minutes, and whether each has changed. bits: of which the minutes need one."""
-        # A partner can count in the minute after the next, if it starts a minute after the end of a poll.
-        minutes = around(around(minutes))
-        seeks = await self._read_seeks(tenants, minutes)
-        groups = []
+        """Return the groups in some minutes, and whether each has changed."""
+        rows = []
         for bit, (keys, is_partner, partner_keys) in _KEYS.items():
-            if seeking_minutes := seeking(seeks, bit) & seeking(seeks, bits):
+            if seeking_minutes := seeking(seeks, bit):
                 seekers = _SIDE.substitute(keys=keys, spans=f"{in_minutes(seeking_minutes)} AND {bit.sql()}")
                 partners = _SIDE.substitute(keys=partner_keys, spans=f"{in_minutes(minutes)} AND {is_partner}")
-                sql = _GROUPS.substitute(seekers=seekers, partners=partners, is_new=is_new)
-                for rows in await self._run_in_slices(self._rows, sql, tenants=list(tenants)):
-                    groups += [
-                        ([Trace(row["tenant"], id_) for id_ in row["traces"]], row["has_changed"]) for row in rows
-                    ]
-        return groups
+                rows += await self._select(_GROUPS.substitute(seekers=seekers, partners=partners, is_new=is_new))
+        return [([Trace(row["tenant"], trace_id) for trace_id in row["traces"]], row["has_changed"]) for row in rows]
+
+
+def _within_reach(minutes: Iterable[int]) -> set[int]:
+    """Return the minutes in which partners can count. A message can start a minute after the end of its poll."""
+    return {max(0, minute + offset * MINUTE_S) for minute in minutes for offset in range(-2, 3)}

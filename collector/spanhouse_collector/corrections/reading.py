@@ -29,7 +29,7 @@ FROM spans_v2 AS s PREWHERE $spans
 """)
 _ENVIRONMENTS = Template(f"""
 SELECT id, hex(any({ENVIRONMENT_SQL})) AS environment FROM resources
-WHERE tenant IN {{tenants:Array(String)}} AND id IN (SELECT resource_id FROM spans_v2 AS s WHERE $spans)
+WHERE tenant = {{tenant:String}} AND id IN (SELECT resource_id FROM spans_v2 AS s WHERE $spans)
 GROUP BY id
 """)
 
@@ -50,10 +50,10 @@ def divide(extents: Mapping[Trace, Extent]) -> Iterator[set[Trace]]:
 class Judge(DatabaseTask):
     async def plan(self, tenant: str, extents: Mapping[Trace, Extent], context: Collection[Trace]) -> Plan:
         """Return what is wrong with the spans of some traces. context: those of the traces that must not change."""
-        spans = f"{in_minutes(minutes_of(extents.values()))} AND {in_traces(extents)}"
+        spans = f"tenant = {{tenant:String}} AND {in_minutes(minutes_of(extents.values()))} AND {in_traces(extents)}"
         sql = _SPANS.substitute(spans=spans, is_context=in_traces(context))
-        rows = await self._raw(sql, "RowBinary", tenants=[tenant])
-        resources = await self._rows(_ENVIRONMENTS.substitute(spans=spans), tenants=[tenant])
+        rows = await self._raw(sql, "RowBinary", tenant=tenant)
+        resources = await self._rows(_ENVIRONMENTS.substitute(spans=spans), tenant=tenant)
         environments = {row["id"]: bytes.fromhex(row["environment"]) for row in resources}
 
         def judge() -> Plan:

@@ -1,12 +1,16 @@
-"""Which stored segments have not been examined yet. Times are unix seconds.
+"""Which stored segments have to be examined. Times are unix seconds.
 
 Segments become visible in any order, above all on a cluster, and the clock can be set back. So each step lists those of
-the last hour, and compares them with the list of the step before.
+the last hour, and compares them with the list of the step before. A segment is examined again until it has *settled*,
+that is, until the other processes of its traces have had time to export.
 """
 
 # ruff: noqa: S608 - only constants and encoded arrays are inserted into statements
 
+from collections import Counter, defaultdict
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
+from typing import NamedTuple
 
 import numpy as np
 from spanhouse_calls.regions import array_sql
@@ -16,37 +20,45 @@ from spanhouse_storage import QueryLimits, Store
 from spanhouse_collector.background_job import DatabaseTask
 from spanhouse_collector.corrections.terms import Seeks
 
-# The relatives that were stored before a span of an earlier minute can be more than a minute away from it.
-_MAX_TIMELY_AGE = 2 * MINUTE_S
+MAX_TIMELY_AGE = 2 * MINUTE_S
+"""A span is *late* if it is stored further from the start of its minute."""
+
 # A new leader examines the segments again that were stored so shortly before the watermark.
 _OVERLAP = 5 * MINUTE_S
-_RECENT = f"arrivals WHERE spans > 0 AND stored >= least(toDateTime({{watermark:Int64}}, 'UTC'), now()) - {HOUR_S}"
 _SEGMENTS = f"""
-SELECT toUnixTimestamp64Nano(arrived), count(), toInt64(toUnixTimestamp(least(max(stored), now()))) FROM {_RECENT}
-GROUP BY arrived
+SELECT toUnixTimestamp64Nano(arrived), toUInt32(minute), count(), toUInt32(max(stored)), groupBitOr(seeks), now()
+FROM arrivals WHERE spans > 0 AND stored >= least(toDateTime({{watermark:Int64}}, 'UTC'), now()) - {HOUR_S}
+GROUP BY arrived, minute
 """
-_SEGMENT = np.dtype([("arrived", "<i8"), ("rows", "<u8"), ("stored", "<i8")])
-_MINUTES = f"""
-SELECT toUnixTimestamp(minute) AS start, groupUniqArray(tenant::String) AS tenants, groupBitOr(seeks) AS bits,
-    abs(toInt64(toUnixTimestamp(stored)) - start) > {_MAX_TIMELY_AGE} AS is_late
-FROM {_RECENT} AND %s
-GROUP BY start, is_late
-"""
+_FORMAT = np.dtype("<i8,<u4,<u8,<u4,<u2,<u4")
+
+
+class _Row(NamedTuple):
+    """The spans of a segment in one minute. parts: for how many tenants and shards they are stored."""
+
+    segment: int
+    minute: int
+    parts: int
+    stored: int
+    seeks: int
+    now: int
 
 
 @dataclass(frozen=True, slots=True)
 class NewSpans:
-    """The spans of the new segments.
+    """The spans of the segments to examine.
 
-    is_new: SQL for whether a span is among them. timely, late: the minutes in which they count, by whether they were
-    stored soon after. seeks: the bits of all.
+    is_new: SQL for whether a span is among them. has_settled: the same for those whose segment has.
+    timely, late: the minutes in which they count. seeks: the bits of all.
+    recent_seeks: by minute, those of all spans that were stored in the last hour.
     """
 
     is_new: str
-    tenants: set[str]
+    has_settled: str
     timely: set[int]
     late: set[int]
     seeks: Seeks
+    recent_seeks: Mapping[int, Seeks]
 
     @property
     def minutes(self) -> set[int]:
@@ -54,37 +66,57 @@ class NewSpans:
 
 
 class Segments(DatabaseTask):
-    """watermark: when the newest examined segment was stored."""
+    """watermark: when the newest examined segment was stored. settle: the seconds after which a segment has settled."""
 
-    def __init__(self, store: Store, limits: QueryLimits, watermark: int) -> None:
+    def __init__(self, store: Store, limits: QueryLimits, watermark: int, settle: float) -> None:
         super().__init__(store, limits)
         self.watermark = watermark
-        self._examined: dict[int, int] | None = None  # the number of rows of each segment, which grows with its shards
-        self._listed: list[tuple[int, int, int]] = []
+        self._settle = settle
+        self._examined: Counter[int] | None = None  # the parts of each segment
+        self._listed: list[_Row] = []
 
     async def read_new(self) -> NewSpans:
-        """Return the spans of the segments that were not listed before the last `confirm`."""
         answer = await self._raw(_SEGMENTS, "RowBinary", watermark=self.watermark)
-        self._listed = np.frombuffer(answer, _SEGMENT).tolist()
+        rows = self._listed = [_Row(*row) for row in np.frombuffer(answer, _FORMAT).tolist()]
         if self._examined is None:
-            self._examined = {key: rows for key, rows, stored in self._listed if stored < self.watermark - _OVERLAP}
-        new = [key for key, rows, _ in self._listed if self._examined.get(key) != rows]
-        if not new:
-            return NewSpans("false", set(), set(), set(), Seeks(0))
-        # The index of spans needs a range.
-        first, last = (f"fromUnixTimestamp64Nano({key}, 'UTC')" for key in (min(new), max(new)))
-        keys = array_sql("Int64", np.array(new, np.int64))
-        is_new = f"(arrived BETWEEN {first} AND {last} AND toUnixTimestamp64Nano(arrived) IN ({keys}))"
-        rows = await self._rows(_MINUTES % is_new, watermark=self.watermark)
+            self._examined = _count_parts([row for row in rows if row.stored < self.watermark - _OVERLAP])
+        segments = (_count_parts(rows) - self._examined).keys()
+        new = [row for row in rows if row.segment in segments]
+        recent_seeks, new_seeks = defaultdict[int, int](int), 0
+        for row in rows:
+            recent_seeks[row.minute] |= row.seeks
+            new_seeks |= row.seeks if row.segment in segments else 0
         return NewSpans(
-            is_new,
-            tenants={tenant for row in rows for tenant in row["tenants"]},
-            timely={row["start"] for row in rows if not row["is_late"]},
-            late={row["start"] for row in rows if row["is_late"]},
-            seeks=Seeks(int(np.bitwise_or.reduce([0, *(row["bits"] for row in rows)]))),
+            _in_segments(segments),
+            _in_segments({row.segment for row in new if self._has_settled(row)}),
+            timely={row.minute for row in new if abs(row.stored - row.minute) <= MAX_TIMELY_AGE},
+            late={row.minute for row in new if abs(row.stored - row.minute) > MAX_TIMELY_AGE},
+            seeks=Seeks(new_seeks),
+            recent_seeks={minute: Seeks(bits) for minute, bits in recent_seeks.items()},
         )
 
-    def confirm(self) -> None:
-        """Record that the segments of the last `read_new` were examined."""
-        self._examined = {key: rows for key, rows, _ in self._listed}
-        self.watermark = max((stored for _, _, stored in self._listed), default=self.watermark)
+    def confirm(self) -> bool:
+        """Record that the spans of the last `read_new` were examined, and return whether all have settled."""
+        settled = [row for row in self._listed if self._has_settled(row)]
+        self._examined = _count_parts(settled)
+        self.watermark = max((min(row.stored, row.now) for row in settled), default=self.watermark)
+        return len(settled) == len(self._listed)
+
+    def _has_settled(self, row: _Row) -> bool:
+        return abs(row.now - row.stored) >= self._settle
+
+
+def _count_parts(rows: Collection[_Row]) -> Counter[int]:
+    parts = Counter[int]()
+    for row in rows:
+        parts[row.segment] += row.parts
+    return parts
+
+
+def _in_segments(segments: Collection[int]) -> str:
+    if not segments:
+        return "false"
+    # The index of the column needs a range.
+    first, last = (f"fromUnixTimestamp64Nano({segment}, 'UTC')" for segment in (min(segments), max(segments)))
+    keys = array_sql("Int64", np.fromiter(segments, np.int64))
+    return f"(arrived BETWEEN {first} AND {last} AND toUnixTimestamp64Nano(arrived) IN ({keys}))"

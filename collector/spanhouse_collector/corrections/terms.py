@@ -4,15 +4,13 @@
 
 from collections.abc import Collection, Iterable, Mapping
 from enum import IntFlag
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
-from spanhouse_calls.regions import Region, array_sql, times_sql
-from spanhouse_runtime.units import MINUTE_S
+from spanhouse_calls.regions import Region, array_sql
 
 from spanhouse_collector.background_job import DatabaseTask
 
-OF_TENANTS = "s.tenant IN {tenants:Array(String)}"
 IN_SLICE = "% {slices:UInt32} = {slice:UInt32}"
 
 
@@ -42,33 +40,32 @@ class Trace(NamedTuple):
 
 
 class SpanSearch(DatabaseTask):
-    async def _read_seeks(self, tenants: Collection[str], minutes: Collection[int]) -> dict[int, Seeks]:
+    """Base class for searches in the spans of all tenants."""
+
+    async def _read_seeks(self, minutes: Collection[int]) -> dict[int, Seeks]:
         """Return what the spans of some minutes seek. Minutes in which they seek nothing are left out."""
         if not minutes:
             return {}
         sql = f"""
-SELECT toUnixTimestamp(minute) AS start, groupBitOr(seeks) AS bits FROM arrivals AS s
-WHERE {OF_TENANTS} AND minute BETWEEN {min(minutes)} AND {max(minutes)}
-    AND minute IN ({times_sql(np.fromiter(minutes, np.int64))}) AND seeks != 0
-GROUP BY start
+SELECT toUnixTimestamp(minute) AS start, groupBitOr(seeks) AS bits FROM arrivals
+WHERE minute BETWEEN {min(minutes)} AND {max(minutes)} AND seeks != 0 GROUP BY start
 """
-        return {row["start"]: Seeks(row["bits"]) for row in await self._rows(sql, tenants=list(tenants))}
+        return {row["start"]: Seeks(row["bits"]) for row in await self._rows(sql) if row["start"] in minutes}
+
+    async def _select(self, sql: str, **parameters: Any) -> list[dict[str, Any]]:
+        """Return the rows of all slices of a statement that has IN_SLICE."""
+        return [row for rows in await self._run_in_slices(self._rows, sql, **parameters) for row in rows]
 
 
 def in_minutes(minutes: Iterable[int]) -> str:
-    """Return the condition for the spans `s` of some minutes. It needs the parameter `tenants`."""
+    """Return the condition for the spans `s` of some minutes."""
     starts = sorted(minutes)
-    return Region(starts, tenants=OF_TENANTS).spans if starts else "false"
+    return Region(starts, tenants="true").spans if starts else "false"
 
 
 def in_traces(traces: Iterable[Trace]) -> str:
     ids = np.frombuffer(b"".join(trace.id for trace in traces), "V16")
     return f"trace_id IN ({array_sql('FixedString(16)', ids)})" if len(ids) else "false"
-
-
-def around(minutes: Iterable[int]) -> set[int]:
-    """Return some minutes, with the one before and the one after each."""
-    return {max(0, minute + offset) for minute in minutes for offset in (-MINUTE_S, 0, MINUTE_S)}
 
 
 def seeking(seeks: Mapping[int, Seeks], bits: Seeks) -> set[int]:

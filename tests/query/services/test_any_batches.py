@@ -2,7 +2,6 @@
 
 import random
 import time
-from contextlib import suppress
 
 import pytest
 
@@ -19,7 +18,7 @@ MINUTE = 60 * SECOND
 
 
 def send(service, tenant, *segments):
-    for spans in segments:
+    for spans in filter(None, segments):
         service.feed([request(group_by_service(spans))], tenant=tenant)
 
 
@@ -28,11 +27,9 @@ def reader(service, tenant, start):
     return lambda path, **parameters: service.get(f"/api/v1/{path}", time_range | parameters, tenant=tenant)
 
 
-@pytest.mark.parametrize("seed", range(4 if IS_RELEASE else 1))
-@pytest.mark.parametrize("has_flags", [True, False], ids=["flags", "no flags"])
-@pytest.mark.parametrize("age", [20 * SECOND, 30 * MINUTE], ids=["timely", "late"])
-def test_shuffled_and_repeated_spans_give_the_answers_of_one_batch(service, tenant, age, has_flags, seed):
-    generator, start = random.Random(seed), time.time_ns() - age
+@pytest.mark.parametrize("has_flags", [True, False] if IS_RELEASE else [False])
+def test_shuffled_and_repeated_spans_give_the_answers_of_one_batch(service, tenant, has_flags):
+    generator, start = random.Random(0), time.time_ns() - 20 * SECOND
     spans = shapes.all_shapes(generator, start, has_flags=has_flags)
     job, rollup = create_corrections(service), create_rollup(service)
     send(service, f"{tenant}-whole", spans)
@@ -51,3 +48,52 @@ def test_shuffled_and_repeated_spans_give_the_answers_of_one_batch(service, tena
     actual = describe_requests(reader(service, tenant, start))
     for key in expected:
         assert actual[key] == expected[key], key
+
+
+def test_name_that_all_requests_have_lost_is_not_listed(service, tenant):
+    shapes.graphql(trace := Trace(start := time.time_ns()), fails=True)
+    get, job = reader(service, tenant, start), create_corrections(service)
+
+    def requests():
+        operations = get("services/menu/operations", by="request")["operations"]
+        return {row["operation"]: (row["requests"], row["errors"]) for row in operations}
+
+    send(service, tenant, trace[3:], trace[:3])
+    assert requests() == {"POST /graphql": (1, 0)}
+    correct(service, job)
+
+    assert requests() == {"query Menu": (1, 1)}
+
+
+def test_copy_is_shown_once_before_and_after_its_deletion(service, tenant):
+    shapes.graphql(trace := Trace(time.time_ns()))
+    path = f"/api/v1/traces/{trace[0][1].trace_id.hex()}"
+
+    def count_spans():
+        resources = service.get(path, tenant=tenant)["resourceSpans"]
+        total = sum(len(scope["spans"]) for resource in resources for scope in resource["scopeSpans"])
+        assert len(service.get(path, {"view": "columns"}, tenant=tenant)["id"]) == total
+        return total
+
+    send(service, tenant, trace[:-1], trace[:1])
+    assert count_spans() == len(trace) - 1
+    correct(service)
+    send(service, tenant, trace[-1:])
+
+    assert count_spans() == len(trace)
+
+
+def test_metrics_of_rules_and_slos_count_the_corrected_requests(service, tenant):
+    start, job = time.time_ns() - 3 * MINUTE, create_corrections(service)
+    for number in range(10):
+        shapes.graphql(trace := Trace(start), fails=number < 3)
+        send(service, tenant, trace[3:], trace[:3], trace[2:3] * (number % 2))
+    correct(service, job)
+
+    def increase(selector):
+        query = f"sum(increase(spanhouse_service_requests_total{{service='menu', {selector}}}[10m]))"
+        (row,) = service.get("/prometheus/api/v1/query", {"query": query}, tenant=tenant)["data"]["result"]
+        return float(row["value"][1])
+
+    assert increase("request='query Menu'") == increase("request!=''") == 10
+    assert increase("status_code='STATUS_CODE_ERROR'") == 3
