@@ -19,9 +19,10 @@ from spanhouse_storage.config import SpanOverrides
 
 from tests.support import field_traces
 from tests.support import related_spans as shapes
+from tests.support.cluster_stores import truncate_cluster_tables
 from tests.support.effort import IS_RELEASE
 from tests.support.field_traces import Trace
-from tests.support.spans import CLIENT, SECOND, SERVER, frame, group_by_service, request, segment, span
+from tests.support.spans import CLIENT, SECOND, SERVER, frame, group_by_service, request, span
 
 pytestmark = [pytest.mark.anyio, pytest.mark.slow]
 
@@ -49,55 +50,65 @@ def create_job(store, settle=0):
     return Corrections(store, RollupConfig(settle=settle), CapacityLimiter(1), CollectorMetrics(CollectorRegistry()))
 
 
-@pytest.fixture
-def send(store, tmp_path):
-    def send(tenant, *batches):
+class Tenants:
+    """The tenant `whole` gets some spans in one segment, and `parts` in several."""
+
+    def __init__(self, store, directory):
+        self._store, self._directory, self._prefix = store, directory, secrets.token_hex(4)
+
+    def send(self, tenant, *batches, received_at=None):
         for spans in batches:
-            path = tmp_path / secrets.token_hex(8)
-            path.write_bytes(segment([request(group_by_service(spans)).SerializeToString()], tenant=tenant))
-            store.insert_segment(path, path.name)
+            body, path = request(group_by_service(spans)).SerializeToString(), self._directory / secrets.token_hex(8)
+            path.write_bytes(frame(body, tenant=self._prefix + tenant, received_at=received_at))
+            self._store.insert_segment(path, path.name)
 
-    return send
+    def rows(self, sql, tenant="parts"):
+        return [tuple(row.values()) for row in self._store.rows(sql, {"tenant": self._prefix + tenant})]
+
+    def assert_equal(self):
+        for name, sql in CONTENTS.items():
+            whole, parts = self.rows(sql, "whole"), self.rows(sql)
+            assert whole
+            assert [row for row in parts if row not in whole] == [row for row in whole if row not in parts], name
+            assert len(parts) == len(whole), name
 
 
-def assert_as_whole(store):
-    """Compare the tenant `parts` with the tenant `whole`."""
-    for name, sql in CONTENTS.items():
-        whole, parts = ([tuple(row.values()) for row in store.rows(sql, {"tenant": t})] for t in ("whole", "parts"))
-        assert whole
-        assert [row for row in parts if row not in whole] == [row for row in whole if row not in parts], name
-        assert len(parts) == len(whole), name
+@pytest.fixture
+def tenants(store, tmp_path):
+    if store.layout.is_cluster:
+        truncate_cluster_tables(store)
+    return Tenants(store, tmp_path)
 
 
 @pytest.mark.parametrize("seed", range(5 if IS_RELEASE else 1))
 @pytest.mark.parametrize("has_flags", [True, False], ids=["flags", "no flags"])
 @pytest.mark.parametrize("age", [20 * SECOND, 30 * MINUTE], ids=["timely", "late"])
-async def test_shuffled_and_repeated_spans_give_the_rows_of_one_segment(store, send, age, has_flags, seed):
+async def test_shuffled_and_repeated_spans_give_the_rows_of_one_segment(store, tenants, age, has_flags, seed):
     generator, job = random.Random(seed), create_job(store)
     spans = shapes.all_shapes(generator, time.time_ns() - age, has_flags=has_flags)
-    send("whole", spans)
+    tenants.send("whole", spans)
 
     for batch in shapes.shuffled_batches(generator, spans, 6):
-        send("parts", batch)
+        tenants.send("parts", batch)
         if generator.random() < 0.6:
             await job.step()
     await job.step()
 
-    assert_as_whole(store)
+    tenants.assert_equal()
 
 
 @pytest.mark.parametrize("order", [1, -1], ids=["by their ends", "reversed"])
 @pytest.mark.parametrize("shape", [shapes.long_request, shapes.late_step, shapes.graphql, shapes.batch, shapes.mcp])
-async def test_spans_that_arrive_one_by_one_when_they_end(store, send, shape, order):
+async def test_spans_that_arrive_one_by_one_when_they_end(store, tenants, shape, order):
     job, trace = create_job(store), Trace(time.time_ns() - SECOND)
     shape(trace, fails=True)
-    send("whole", trace)
+    tenants.send("whole", trace)
 
     for pair in sorted(trace, key=lambda pair: order * pair[1].end_time_unix_nano):
-        send("parts", [pair])
+        tenants.send("parts", [pair])
         await job.step()
 
-    assert_as_whole(store)
+    tenants.assert_equal()
 
 
 class Killed(BaseException):
@@ -105,13 +116,13 @@ class Killed(BaseException):
 
 
 @pytest.mark.parametrize("writes", range(8))
-async def test_correction_is_applied_once_after_a_kill(store, send, monkeypatch, writes):
+async def test_correction_is_applied_once_after_a_kill(store, tenants, monkeypatch, writes):
     """Its writes are the journal, two mutations, three blocks and the journal again."""
     shapes.graphql(trace := Trace(time.time_ns()), fails=True)
-    send("whole", trace)
+    tenants.send("whole", trace)
     job = create_job(store)
     await job.step()
-    send("parts", trace[:3], trace[3:], trace[2:3])
+    tenants.send("parts", trace[:3], trace[3:], trace[2:3])
     remaining = count(writes, -1)
 
     def kill_before(write):
@@ -127,20 +138,20 @@ async def test_correction_is_applied_once_after_a_kill(store, send, monkeypatch,
             patch.setattr(owner, name, kill_before(getattr(owner, name)))
         await job.step()
     shapes.graphql(later := Trace(time.time_ns()))
-    send("whole", later)
-    send("parts", later[3:], later[:3])
+    tenants.send("whole", later)
+    tenants.send("parts", later[3:], later[:3])
     await create_job(store).step()
 
-    assert_as_whole(store)
+    tenants.assert_equal()
 
 
-async def test_two_leaders_correct_once(store, send):
+async def test_two_leaders_correct_once(store, tenants):
     shapes.graphql(trace := Trace(time.time_ns()), fails=True)
     jobs = create_job(store), create_job(store)
     for job in jobs:
         await job.step()
-    send("whole", trace)
-    send("parts", trace[:3], trace[3:], trace)
+    tenants.send("whole", trace)
+    tenants.send("parts", trace[:3], trace[3:], trace)
 
     async with anyio.create_task_group() as group:
         for job in jobs:
@@ -148,85 +159,82 @@ async def test_two_leaders_correct_once(store, send):
     for job in jobs:
         assert await job.run_now()
 
-    assert_as_whole(store)
+    tenants.assert_equal()
 
 
 @pytest.mark.parametrize("order", [1, -1])
-async def test_copy_that_has_failed_stays(store, send, order):
+async def test_copy_that_has_failed_stays(store, tenants, order):
     passed = span("GET /", kind=SERVER)
     failed = span("GET /", trace_id=passed.trace_id, span_id=passed.span_id, kind=SERVER, error=True)
     failed.start_time_unix_nano, failed.end_time_unix_nano = passed.start_time_unix_nano, passed.end_time_unix_nano
-    send("whole", [("web", passed), ("web", failed)][::order])
-    send("parts", *[[("web", passed)], [("web", failed)]][::order])
+    tenants.send("whole", [("web", passed), ("web", failed)][::order])
+    tenants.send("parts", *[[("web", passed)], [("web", failed)]][::order])
     await create_job(store).step()
 
-    assert_as_whole(store)
-    assert store.rows("SELECT DISTINCT status FROM spans_v2") == [{"status": "error"}]
+    tenants.assert_equal()
+    assert tenants.rows(f"SELECT status FROM spans_v2 {OF_TENANT}") == [("error",)]
 
 
-async def test_other_spans_with_the_id_of_a_span_stay(store, send):
+async def test_other_spans_with_the_id_of_a_span_stay(store, tenants):
     client = span("get", kind=CLIENT)
     ids = {"trace_id": client.trace_id, "span_id": client.span_id, "start": client.start_time_unix_nano}
     server, longer = span("get", kind=SERVER, **ids), span("get", kind=CLIENT, duration=SECOND, **ids)
     parts = [span("", parent=client.span_id, duration=0, attributes={"tag": value}, **ids) for value in "ab"]
     spans = [("web", client), ("cart", client), ("cart", server), ("web", longer), *(("web", part) for part in parts)]
-    send("whole", spans)
-    send("parts", spans[:-1], spans[::-1])
+    tenants.send("whole", spans)
+    tenants.send("parts", spans[:-1], spans[::-1])
     await create_job(store).step()
 
-    assert_as_whole(store)
-    assert store.rows("SELECT DISTINCT count() AS spans FROM spans_v2 GROUP BY tenant") == [{"spans": 6}]
+    tenants.assert_equal()
+    assert tenants.rows(f"SELECT count() FROM spans_v2 {OF_TENANT}") == [(6,)]
 
 
-async def test_copy_with_a_wrong_clock_is_found_in_another_minute(store, tmp_path):
-    body = request({"web": [span(kind=SERVER, start=SECOND)]}).SerializeToString()
-    job = create_job(store)
+async def test_copy_with_a_wrong_clock_is_found_in_another_minute(store, tenants):
+    spans, job = [("web", span(kind=SERVER, start=SECOND))], create_job(store)
     for age in (10 * MINUTE, 0):
-        (path := tmp_path / str(age)).write_bytes(frame(body, received_at=time.time_ns() - age))
-        store.insert_segment(path, secrets.token_hex(8))
+        tenants.send("parts", spans, received_at=time.time_ns() - age)
         await job.step()
 
-    assert store.rows("SELECT count() AS spans, (SELECT sum(requests) FROM red_1d) AS requests FROM spans_v2") == [
-        {"spans": 1, "requests": 1}
-    ]
+    assert tenants.rows(f"SELECT count() FROM spans_v2 {OF_TENANT}") == [(1,)]
+    assert tenants.rows(f"SELECT sum(requests) FROM red_1d {OF_TENANT}") == [(1,)]
 
 
-async def test_count_is_taken_back_under_the_name_of_its_budget(store, send):
+async def test_count_is_taken_back_under_the_name_of_its_budget(store, tenants):
     service = secrets.token_hex(4)
     spans = [(service, span(f"GET /orders/{number:04}", kind=SERVER)) for number in range(2100)]
-    send("parts", spans, spans[::2])
+    tenants.send("parts", spans, spans[::2])
     await create_job(store).step()
 
-    rows = store.rows("SELECT operation, sum(requests) AS total FROM red_1m GROUP BY operation ORDER BY total DESC")
-    assert rows[0] == {"operation": "GET /orders/(id)", "total": 100}
-    assert Counter(row["total"] for row in rows[1:]) == {1: 2000}
+    totals = dict(tenants.rows(f"SELECT operation, sum(requests) FROM red_1m {OF_TENANT} GROUP BY operation"))
+    assert totals.pop("GET /orders/(id)") == 100
+    assert Counter(totals.values()) == {1: 2000}
 
 
-async def test_role_of_a_rule_stays_after_the_rule_has_gone(store, send):
-    shapes.two_instrumentations(trace := Trace(time.time_ns()))
+async def test_role_of_a_rule_stays_after_the_rule_has_gone(store, tenants):
+    field_traces.two_instrumentations(trace := Trace(time.time_ns()))
     overrides, store.span_overrides = store.span_overrides, SpanOverrides([("shop:GET /cart", "request")])
-    send("whole", trace)
-    send("parts", trace[-1:], trace[:-1], trace)
+    tenants.send("whole", trace)
+    tenants.send("parts", trace[-1:], trace[:-1], trace)
     store.span_overrides = overrides
     await create_job(store).step()
 
-    assert_as_whole(store)
+    tenants.assert_equal()
 
 
-async def test_split_traces_that_need_no_correction_are_not_read(store, send, monkeypatch):
+async def test_split_traces_that_need_no_correction_are_not_read(store, tenants, monkeypatch):
     monkeypatch.delattr(Judge, "plan")
     trace = Trace(time.time_ns(), has_flags=False)
     for shape in (field_traces.model, field_traces.message, field_traces.proxy):
         shape(trace)
-    send("parts", *([pair] for pair in trace))
+    tenants.send("parts", *([pair] for pair in trace))
 
     await create_job(store).step()
 
-    assert store.rows("SELECT max(corrections) AS most FROM red_1m") == [{"most": 0}]
+    assert tenants.rows(f"SELECT max(corrections) FROM red_1m {OF_TENANT}") == [(0,)]
 
 
-async def test_step_is_due_until_the_segments_have_settled(store, send):
-    send("parts", [("web", span())])
+async def test_step_is_due_until_the_segments_have_settled(store, tenants):
+    tenants.send("parts", [("web", span())])
     patient, hasty = create_job(store, settle=3600), create_job(store)
     for job in (patient, hasty):
         await job.step()

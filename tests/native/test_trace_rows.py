@@ -126,6 +126,8 @@ def test_all_fields_and_types_of_values(compare):
         for item in scope.spans:  # otherwise they are archived
             item.end_time_unix_nano += NOW - item.start_time_unix_nano
             item.start_time_unix_nano = NOW
+    for number, each in enumerate(requests):  # otherwise they are copies
+        each.resource_spans[0].scope_spans[0].spans[0].span_id = b"ssssss%02d" % number
     rows = compare(*requests)
     assert (rows["spans_v2"], rows["resources"], rows["attribute_keys"]) == (3, 3, 22)
 

@@ -58,7 +58,8 @@ def test_traces_give_equal_answers_in_the_batches_of_an_sdk(service, tenant):
 def test_steps_stop_counting_when_their_request_arrives(service, tenant):
     shapes.agent(trace := Trace(START))
     steps = [pair for pair in trace if pair[1].name in ("queue.put", "handler.on_message")]
-    send(service, tenant, *([pair] for pair in steps))
+    for pair in steps:
+        send(service, tenant, [pair])
     assert count(service, tenant) == {"agent": (4, 0)}
 
     send(service, tenant, [pair for pair in trace if pair not in steps])

@@ -178,7 +178,7 @@ def test_pairs_in_two_traces_count_once_on_shards(trace):
 
 def test_equal_copies_in_one_export_count_once_and_other_spans_with_their_id_stay(trace, requests_of):
     original = trace.add("web", "GET /", SERVER)
-    other = trace.add("web", "GET /other", SERVER)
+    other = trace.add("web", "GET /other", SERVER, ms=99)
     other.trace_id, other.span_id = original.trace_id, original.span_id
     trace += [("web", original)] * 2
 
