@@ -129,7 +129,7 @@ class Collector:
         self._background_jobs: dict[BackgroundJob, tuple[Callable[[], Awaitable[None]] | None, RollupLease | None]] = {
             lease: (None, None),
             edges: (wait_for_own_spans, lease),
-            Corrections(store, config.rollup, insert_limiter, self._metrics): (wait_for_own_spans, lease),
+            Corrections(store, config.rollup, insert_limiter, self._metrics): (None, lease),
             presence: (None, None),
             TaskWorker(store, config.rollup, self._metrics, presence.name): (None, None),
             metric_rollup: (None, lease),

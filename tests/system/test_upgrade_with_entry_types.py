@@ -94,6 +94,9 @@ def server(tmp_path_factory, pytestconfig, upgrade):
         assert earlier.stop() == 0
     with running_server("up", directory / "data") as server:
         send_traffic(server, upgrade, range(END))
+        steps = {"q": "kind = request and operation = queue.put", "from_": upgrade}
+        eventually(lambda: not server.get_json("/api/v1/traces", **steps)["traces"])
+        wait_for_rollup(server)
         yield server
 
 

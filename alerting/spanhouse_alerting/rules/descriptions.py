@@ -83,6 +83,7 @@ DESCRIPTIONS: Mapping[str, Description] = {
     "SpanhouseQuarantineGrows": Description("Data is quarantined", "The database rejects received data"),
     "SpanhouseRetentionShortened": Description("Size limit shortens the retention", "Remaining period", "s"),
     "SpanhouseSizeLimitExceeded": Description("Store exceeds its size limit", "Deleting old spans is not enough"),
+    "SpanhouseCorrectionsLag": Description("Corrections of spans are late", "Lag", "s"),
     "SpanhouseRollupLags": Description("Rollup of the map is late", "Lag", "s"),
     "SpanhouseMetricRollupLags": Description("Rollup of metrics is late", "Lag", "s"),
     "SpanhouseTooManyParts": Description("Table has too many parts", "Parts in a partition", ""),

@@ -182,6 +182,14 @@ groups:
     annotations:
       summary: "{{ $labels.instance }} is {{ $value | humanizeDuration }} behind with the rollup of the service map"
       description: The service map remains exact, but becomes slower. See the log of Spanhouse for the reason.
+  - alert: SpanhouseCorrectionsLag
+    expr: spanhouse_correction_lag_seconds > 300
+    for: 5m
+    labels:
+      severity: warning
+    annotations:
+      summary: "{{ $labels.instance }} is {{ $value | humanizeDuration }} behind with the corrections of spans"
+      description: Requests whose spans came in several batches may count wrongly. The log of Spanhouse has the reason.
   # After an hour, a whole row of the hourly rollup is missing.
   - alert: SpanhouseMetricRollupLags
     expr: spanhouse_metric_rollup_lag_seconds > 3600

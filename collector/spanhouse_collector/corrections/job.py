@@ -1,5 +1,6 @@
 """The background job that makes requests depend only on the set of stored spans (docs/adr/0029)."""
 
+import time
 from itertools import groupby
 from operator import attrgetter
 
@@ -30,9 +31,8 @@ class Corrections(BackgroundJob):
     def __init__(
         self, store: Store, config: RollupConfig, inserting: CapacityLimiter, metrics: CollectorMetrics
     ) -> None:
-        # A span is examined for the last time at most three times `settle` after it was stored.
-        interval, limits = max(config.every, 2 * config.settle), rollup_limits(config)
-        super().__init__("correct spans", interval, store, limits, failures=metrics.correction_failures)
+        limits, failures, lag = rollup_limits(config), metrics.correction_failures, metrics.correction_lag
+        super().__init__("correct spans", config.every, store, limits, failures=failures, lag=lag)
         self._settle = config.settle
         self._metrics = metrics
         self._journal = Journal(store, limits, inserting)
@@ -43,9 +43,10 @@ class Corrections(BackgroundJob):
     def forget_progress(self) -> None:
         self._watch = TableWatch(self._store, "arrivals")
         self._segments: Segments | None = None
+        self._next_search = 0.0
 
     def is_due(self) -> bool:
-        return self._watch.has_changed()
+        return time.monotonic() >= self._next_search and self._watch.has_changed()
 
     async def step(self) -> None:
         if self._store.history_since or not self._store.telemetry_gate.is_open:  # `promote` copies the history
@@ -57,6 +58,8 @@ class Corrections(BackgroundJob):
         if self._segments is None:
             self._segments = Segments(self._store, self._limits, self._journal.watermark, self._settle)
         if (new := await self._segments.read_new()).minutes:
+            # A search costs as much as several inserts. With this pause, a span is final `3 * settle` after its insert.
+            self._next_search = time.monotonic() + 2 * self._settle - self._interval
             await self._journal.wait_for_spans()
             found = await self._relatives.find(new) | await self._pairs.find(new)
             for tenant, traces in groupby(sorted(found), attrgetter("tenant")):

@@ -251,6 +251,12 @@ class CollectorMetrics(DeclaredMetrics):
     correction_failures = counter(
         "spanhouse_correction_failures_total", "steps", "Failed corrections of spans, which are retried."
     )
+    correction_lag = gauge(
+        "spanhouse_correction_lag_seconds",
+        "seconds",
+        "Time for which corrections of spans have failed or been running. Meanwhile, requests can depend on the "
+        "batches of their spans.",
+    )
     edge_minutes = counter("spanhouse_edge_minutes_total", "minutes", "Minutes of the service map that were rolled up.")
     edge_spans = counter(
         "spanhouse_edge_spans_matched_total", "spans", "Spans that this collector has matched for the rollup."
