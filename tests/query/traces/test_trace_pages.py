@@ -22,11 +22,9 @@ IN_ORDER = [item.span_id.hex() for item in SPANS]
 
 @pytest.fixture(scope="module")
 def tenant(service):
-    """Feed a trace with one duplicate span."""
+    """Feed a trace in which a duplicate of one span is in another service, and so is no copy."""
     tenant = fresh_tenant()
-    service.feed(
-        [request({"web": SPANS[::2]}), request({"cart": SPANS[1::2]}), request({"cart": [SPANS[3]]})], tenant=tenant
-    )
+    service.feed([request({"web": [*SPANS[::2], SPANS[3]]}), request({"cart": SPANS[1::2]})], tenant=tenant)
     return tenant
 
 
