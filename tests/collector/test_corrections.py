@@ -241,3 +241,21 @@ async def test_step_is_due_until_the_segments_have_settled(store, tenants):
 
     assert patient.is_due()
     assert hasty.is_due() != store.is_embedded
+
+
+async def test_counts_stay_until_the_spans_have_changed(store, tenants, monkeypatch):
+    async def reach_no_shard(*_, **__):
+        pass
+
+    shapes.graphql(trace := Trace(time.time_ns()), fails=True)
+    job = create_job(store)
+    tenants.send("whole", trace)
+    tenants.send("parts", trace[:3], trace[3:], trace)
+    with monkeypatch.context() as patch:
+        patch.setattr(store.queries, "execute", reach_no_shard)
+        assert not await job.run_now()
+        assert not await job.run_now()
+    assert tenants.rows(f"SELECT max(corrections) FROM red_1m {OF_TENANT}") == [(0,)]
+
+    assert await job.run_now()
+    tenants.assert_equal()

@@ -43,10 +43,14 @@ def test_answers_equal_those_of_one_batch(place, tmp_path, request):
     generator, start = random.Random(place), time.time_ns() - 3 * MINUTE
     spans = [pair for has_flags in (True, False) for pair in shapes.all_shapes(generator, start, has_flags=has_flags)]
     batches = shapes.shuffled_batches(generator, spans, 8)
-    flags = [] if place == "embedded" else request.getfixturevalue("shards").flags
+    flags, options = [], {}
+    if place != "embedded":
+        shards = request.getfixturevalue("shards")
+        flags = shards.flags
+        options = {"cold": True, "module": "tests.system.on_shards", "OTHER_SHARD": shards.config_of(1).url}
 
     def start_server(stack, name):
-        return stack.enter_context(running_server("up", tmp_path / name, *flags, cold=bool(flags)))
+        return stack.enter_context(running_server("up", tmp_path / name, *flags, **options))
 
     with ExitStack() as stack:
         servers = [start_server(stack, name) for name in (["first", "second"] if flags else ["first"])]

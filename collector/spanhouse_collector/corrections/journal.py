@@ -66,9 +66,14 @@ class Journal(DatabaseTask):
             raise StoreUnavailable("a replica of the table spans_v2 lags; see `system.replication_queue`")
 
     async def _complete(self, plan: Plan) -> None:
-        for mutation in plan.mutations:
-            await self._store.queries.execute(mutation, settings={"mutations_sync": 1}, limits=self._limits)
+        for action, condition in plan.mutations:
+            settings = {"mutations_sync": 1}
+            await self._store.queries.execute(f"{action} WHERE {condition}", settings=settings, limits=self._limits)
         await self.wait_for_spans()
+        # A cluster does not wait for a shard that is down. Its spans would be corrected a second time.
+        for _, condition in plan.mutations:
+            if await self._rows(f"SELECT 1 FROM spans_v2 WHERE {condition} LIMIT 1"):  # noqa: S608 - see plan.py
+                raise StoreUnavailable("a shard has not applied a mutation of spans_v2; see `system.mutations`")
         await to_thread.run_sync(self._insert_blocks, plan, limiter=self._inserting)
         await self._append(self._number + 1)
 

@@ -36,13 +36,20 @@ class _Change(NamedTuple):
     new: _Verdict | None
 
 
+class Mutation(NamedTuple):
+    """A change of `spans_v2`: its statement up to WHERE, and the condition, which no row meets afterwards."""
+
+    action: str
+    condition: str
+
+
 class Plan(BaseModel):
-    """mutations: statements for `spans_v2`. blocks: for each shard. changed, deleted: numbers of spans."""
+    """blocks: for each shard. changed, deleted: numbers of spans."""
 
     model_config = ConfigDict(frozen=True, ser_json_bytes="base64", val_json_bytes="base64")
 
     token: str
-    mutations: list[str]
+    mutations: list[Mutation]
     blocks: list[Blocks]
     changed: int
     deleted: int
@@ -59,20 +66,20 @@ def build_plan(
     for (are_copies, day), group in groups.items():
         for rows in batched(group, _MAX_CLUSTER_ROWS if layout.is_cluster else _MAX_ROWS, strict=False):
             verb = f"DELETE FROM {table}" if are_copies else f"ALTER TABLE {table} UPDATE {', '.join(_assign(rows))}"
-            mutations.append(f"{verb} {_select(tenant, day, rows)}")
+            partition = str(np.datetime64(day, "D")).replace("-", "")
+            mutations.append(Mutation(f"{verb} IN PARTITION ID '{partition}'", _select(tenant, rows)))
     deleted = sum(new is None for *_, new in changes)
     return Plan(
         token=uuid.uuid4().hex, mutations=mutations, blocks=blocks, changed=len(changes) - deleted, deleted=deleted
     )
 
 
-def _select(tenant: str, day: int, rows: Sequence[_Change]) -> str:
-    """Return the clauses that select some rows. They have only constants, because replicas accept no subquery."""
-    partition = str(np.datetime64(day, "D")).replace("-", "")
+def _select(tenant: str, rows: Sequence[_Change]) -> str:
+    """Return the condition for some rows. It has only constants, because replicas accept no subquery."""
     times = [row.ts for row in rows]
     first, last = (f"fromUnixTimestamp64Nano({time}, 'UTC')" for time in (min(times), max(times)))
     return (
-        f"IN PARTITION ID '{partition}' WHERE tenant = {literal(tenant)} AND ts BETWEEN {first} AND {last}"
+        f"tenant = {literal(tenant)} AND ts BETWEEN {first} AND {last}"
         f" AND {ROW_KEY} IN ({_array('UInt64', [row.key for row in rows])})"
     )
 
