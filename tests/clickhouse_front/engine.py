@@ -30,6 +30,8 @@ class Engine:
     def __init__(self, path: Path, memory: int = DEFAULT_MEMORY, config: Path | None = None) -> None:
         self.spool = path / "spool"
         self.spool.mkdir(parents=True, exist_ok=True)
+        # Without this directory, 26.3 does not start the task that removes dropped tables, for which `SYNC` waits.
+        (path / "engine" / "metadata").mkdir(parents=True, exist_ok=True)
         options = {"max_server_memory_usage": memory} | ({"config-file": config} if config else NO_COMPILATION)
         self._target = f"{path.resolve() / 'engine'}?{urlencode(options, safe='/')}"
         self._main_connection = chdb.connect(self._target)
