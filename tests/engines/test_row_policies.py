@@ -1,10 +1,16 @@
 """A database user that row policies restrict to one tenant, as docs/reference/compatible-apis.md describes."""
 
 import time
+from contextlib import closing
 
+import anyio
 import httpx2
-from spanhouse_storage import METRICS, migrate
+import pytest
+from spanhouse_storage import METRICS, SchemaError, migrate
+from spanhouse_storage.migrations.preconditions import require_privileges
+from spanhouse_storage.migrations.upgrade import Upgrade
 
+from tests.engines import engine_server
 from tests.engines.engine_server import DATABASE, EngineServer
 from tests.engines.traffic import MINUTE, SPANS_PER_ORDER, orders, shop_metrics
 from tests.support.metrics import metrics_segment
@@ -45,3 +51,12 @@ def test_user_reads_only_its_tenant(tmp_path):
             assert (len(store.rows(sql)), query(sql)) == (2, "shop"), view
         assert query("SELECT count() FROM otel_traces") == str(SPANS_PER_ORDER)
         assert "ACCESS_DENIED" in query("SELECT * FROM logs")
+
+
+def test_migration_names_the_global_grant_that_an_old_engine_needs_to_list_policies(tmp_path, monkeypatch):
+    grant = "<query>GRANT SHOW ROW POLICIES ON *.*</query>"
+    monkeypatch.setattr(engine_server, "_GRANTS", engine_server._GRANTS.replace(grant, ""))
+    with EngineServer(tmp_path, "26.3") as engine, engine.open() as store:
+        upgrade = Upgrade(store, 18, print)
+        with closing(upgrade.pool), pytest.raises(SchemaError, match=r": GRANT SHOW ROW POLICIES ON \*\.\*$"):
+            anyio.run(require_privileges, upgrade, ["SHOW ROW POLICIES"], ["row_policies"])

@@ -2,6 +2,7 @@
 
 # ruff: noqa: S608 - only constants and quoted names are inserted into statements
 
+import re
 from collections import Counter
 from collections.abc import Callable, Sequence
 
@@ -12,6 +13,8 @@ from spanhouse_storage.sql import identifier, literal
 
 _PRIVILEGES = ("SELECT", "INSERT", "ALTER TABLE", "CREATE TABLE", "DROP TABLE", "CREATE VIEW", "DROP VIEW")
 _SYSTEM_TABLES = ("parts", "processes")
+# ClickHouse 26.3 demands `SHOW ROW POLICIES ON *.*` for their table, although `CHECK GRANT` accepts less.
+_GLOBAL_GRANT = re.compile(r"the grant ([A-Z ]+ ON \*\.\*)")
 _DATABASE = "SELECT any(engine) AS engine FROM system.databases WHERE name = {database:String}"
 _PARTITIONS = """
 SELECT {server} AS server, disk_name AS disk, filesystemAvailable(disk) AS available, sum(bytes_on_disk) AS bytes
@@ -29,19 +32,19 @@ async def require_privileges(
         tables = f"{identifier(database)}.*"
         if missing := [privilege for privilege in privileges if not await _is_granted(upgrade, privilege, tables)]:
             grants.append(f"GRANT {', '.join(missing)} ON {tables}")
-    grants += [f"GRANT SELECT ON system.{table}" for table in system_tables if not await _may_read(upgrade, table)]
+    grants += [f"GRANT {grant}" for table in system_tables if (grant := await _find_missing_grant(upgrade, table))]
     if grants:
         raise SchemaError(f"the migration needs further privileges for its `store_user`: {'; '.join(grants)}")
 
 
-async def _may_read(upgrade: Upgrade, system_table: str) -> bool:
+async def _find_missing_grant(upgrade: Upgrade, system_table: str) -> str | None:
     try:
         await upgrade.rows(f"SELECT * FROM system.{system_table} LIMIT 0")
     except StoreError as error:
         if not is_denied(error):
             raise
-        return False
-    return True
+        return named[1] if (named := _GLOBAL_GRANT.search(str(error))) else f"SELECT ON system.{system_table}"
+    return None
 
 
 async def _is_granted(upgrade: Upgrade, privilege: str, tables: str) -> bool:
