@@ -46,6 +46,7 @@ from spanhouse_calls.parts import ALL_IDS, ALL_TRACES, Part, TraceShare, split
 from spanhouse_calls.qualified_names import number_destinations
 from spanhouse_calls.reading import Read, SpanReader
 from spanhouse_calls.received_messages import find_repeated_messages, is_consumer, received_messages
+from spanhouse_calls.senders import find_senders
 from spanhouse_calls.sidecars import add_workload_calls, unanswered_sidecars
 from spanhouse_calls.spans import (
     DATABASE,
@@ -345,7 +346,12 @@ async def _read_callers(reader: SpanReader, part: _PartSpans) -> tuple[CallSpans
     callees = part.callees[part.lacks_caller]
     parents = await reader.parents(callees)
     lacks_parent = await to_thread.run_sync(KeyIndex(parents).find, callees.key) < 0
-    distant_callers, distant_parents = await reader.distant_callers(callees[lacks_parent])
+    callees = callees[lacks_parent]
+    distant_callers, distant_parents = await reader.distant_callers(callees)
+    lacks_sender = ~is_among(callees.key, np.append(distant_callers.key, distant_parents.key))
+    senders = await find_senders(reader, callees[lacks_sender])
+    distant_callers = CallSpans.joined([distant_callers, senders[senders.side == Side.CALLER]])
+    distant_parents = CallSpans.joined([distant_parents, senders[senders.side != Side.CALLER]])
     if len(distant_callers):
         await to_thread.run_sync(part.add_callers, distant_callers, len(callers))
     return CallSpans.joined([callers, distant_callers]), CallSpans.joined([parents, distant_parents])

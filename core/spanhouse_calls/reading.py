@@ -84,7 +84,7 @@ class SpanReader:
 
     def __post_init__(self) -> None:
         minutes = range(self.part.since, self.part.until)
-        object.__setattr__(self, "distant", DistantSpans(self._columns, minutes, self.lookback))
+        object.__setattr__(self, "distant", DistantSpans(self.columns, minutes, self.lookback))
 
     async def with_link_keys(self, limit: int) -> Self:
         """Return a reader that searches other traces only for the spans that have links, if there are not too many."""
@@ -139,22 +139,22 @@ class SpanReader:
         """Read the calling spans of called spans and span links, from the minutes of the lookback."""
         adjacent = NO_SPANS
         if self._searches_adjacent_first and self.lookback > 1:
-            adjacent = await self._callers_in(Region(self.part.around(1, 0)), callees)
+            adjacent = await self.callers_in(Region(self.part.around(1, 0)), callees)
             callees = callees[~np.isin(callees.key, adjacent.key)]
-        return CallSpans.joined([adjacent, await self._callers_in(Region(self._caller_minutes()), callees)])
+        return CallSpans.joined([adjacent, await self.callers_in(Region(self.caller_minutes()), callees)])
 
     async def parents(self, callees: CallSpans) -> CallSpans:
         """Read the parents of called spans that are not calling spans themselves, such as INTERNAL spans."""
-        return await self._parents_in(Region(self._caller_minutes()), callees)
+        return await self.parents_in(Region(self.caller_minutes()), callees)
 
     async def distant_callers(self, callees: CallSpans) -> tuple[CallSpans, CallSpans]:
         """Read what `callers` and `parents` do, but from the minutes outside the lookback where they can be."""
         unmatched = await to_thread.run_sync(Unmatched.callees, callees)
         callers, parents = [NO_SPANS], [NO_SPANS]
-        for region, keys in await self.distant.regions(unmatched, Side.CALLER, self._caller_minutes()):
+        for region, keys in await self.distant.regions(unmatched, Side.CALLER, self.caller_minutes()):
             searching = callees[np.isin(callees.key, keys)]
-            callers.append(await self._callers_in(region, searching))
-            parents.append(await self._parents_in(region, searching[~np.isin(searching.key, callers[-1].key)]))
+            callers.append(await self.callers_in(region, searching))
+            parents.append(await self.parents_in(region, searching[~np.isin(searching.key, callers[-1].key)]))
         return CallSpans.joined(callers), CallSpans.joined(parents)
 
     async def callees(self, callers: Unmatched, levels: int = 1, keys: Keys | None = None) -> CallSpans:
@@ -169,16 +169,16 @@ class SpanReader:
         unread = share.select(self._unread(region) if levels == 1 else region)
         linked = await to_thread.run_sync(self._select_linked, callers, levels)
         tables = [
-            await self._with_keys(Side.CALLEE, unread, keys[~is_among(keys, linked)]),
-            await self._with_keys(Side.CALLEE, region, linked),
-            await self._with_keys(Side.LINK, region, keys if self._has_all_traces else linked),
+            await self.with_keys(Side.CALLEE, unread, keys[~is_among(keys, linked)]),
+            await self.with_keys(Side.CALLEE, region, linked),
+            await self.with_keys(Side.LINK, region, keys if self._has_all_traces else linked),
         ]
         for region, region_keys in await self.distant.regions(callers, Side.CALLEE, minutes):
             region_keys = await self.select_callee_keys(region, region_keys)
             is_linked = is_among(region_keys, linked)
-            tables.append(await self._with_keys(Side.CALLEE, share.select(region), region_keys[~is_linked]))
-            tables.append(await self._with_keys(Side.CALLEE, region, region_keys[is_linked]))
-            tables.append(await self._with_keys(Side.LINK, region, region_keys))
+            tables.append(await self.with_keys(Side.CALLEE, share.select(region), region_keys[~is_linked]))
+            tables.append(await self.with_keys(Side.CALLEE, region, region_keys[is_linked]))
+            tables.append(await self.with_keys(Side.LINK, region, region_keys))
         return CallSpans.joined(tables)
 
     async def callee_keys_nearby(self, limit: int) -> Keys | None:
@@ -209,7 +209,7 @@ class SpanReader:
         if not len(region.minutes):
             return {}
         sql = statement.substitute(spans=region.spans, **arguments)
-        return await self._columns(sql, self.parameters)
+        return await self.columns(sql, self.parameters)
 
     @property
     def _searches_adjacent_first(self) -> bool:
@@ -234,7 +234,7 @@ class SpanReader:
         # Deeper spans may be below such a message, and so in any trace.
         return callers.key[~callers.in_trace] if levels == 2 else callers.key
 
-    def _caller_minutes(self) -> range:
+    def caller_minutes(self) -> range:
         return self.part.around(self.lookback, clock_skew(self.lookback))
 
     def _callee_minutes(self, levels: int = 1) -> range:
@@ -248,15 +248,15 @@ class SpanReader:
             else region
         )
 
-    async def _callers_in(self, region: Region, callees: CallSpans) -> CallSpans:
-        read, share = partial(self._with_keys, Side.CALLER), self.part.share
+    async def callers_in(self, region: Region, callees: CallSpans) -> CallSpans:
+        read, share = partial(self.with_keys, Side.CALLER), self.part.share
         if share.is_whole:
             return await read(region, callees.key)
         is_link = callees.side == Side.LINK
         parents = await read(share.select(self._unread(region)), callees.key[~is_link])
         return CallSpans.joined([parents, await read(region, callees.key[is_link])])
 
-    async def _parents_in(self, region: Region, callees: CallSpans) -> CallSpans:
+    async def parents_in(self, region: Region, callees: CallSpans) -> CallSpans:
         if not len(callees := callees[callees.side == Side.CALLEE]):
             return NO_SPANS
         traces = await to_thread.run_sync(array_sql, "FixedString(16)", callees.trace_id)
@@ -265,7 +265,7 @@ class SpanReader:
         parents = await self.select(statements.PARENTS, region, traces=traces, keys=keys)
         return CallSpans(**parents) if parents else NO_SPANS
 
-    async def _with_keys(self, side: Side, region: Region, keys: Keys) -> CallSpans:
+    async def with_keys(self, side: Side, region: Region, keys: Keys) -> CallSpans:
         """Read the spans with some keys in one role."""
         if not len(keys):
             return NO_SPANS
@@ -275,7 +275,7 @@ class SpanReader:
     async def _in_role(self, side: Side, statement: Template, region: Region, **arguments: object) -> CallSpans:
         return await to_thread.run_sync(spans_in_roles, await self.select(statement, region, **arguments), side)
 
-    async def _columns(self, sql: str, parameters: Mapping[str, Any]) -> Columns:
+    async def columns(self, sql: str, parameters: Mapping[str, Any]) -> Columns:
         answer = await self.read(sql, parameters)
         return await to_thread.run_sync(columns_of, answer, self.names) if answer else {}
 

@@ -186,9 +186,9 @@ class Pairs(NamedTuple):
     """Called spans and span links, each with its calling span.
 
     position: index of the calling span, or -1 if that span is not stored; `caller` is undefined then.
-    is_near: whether the times or the arrivals of both spans are close enough to belong together.
+    is_near: whether both spans belong together: their times or their arrivals are close, or a message has waited.
     is_call: whether the pair is a call, and not two spans within one service.
-    in_time: whether their times are close enough. Otherwise a clock may be wrong, so their difference says nothing.
+    in_time: whether their times are plausible. Otherwise a clock may be wrong, so their difference says nothing.
     """
 
     callee: CallSpans
@@ -219,7 +219,7 @@ def pair(callees: CallSpans, callers: CallSpans, position: NDArray[np.int64], lo
     """Pair called spans and span links with their calling spans.
 
     position: for each called span, the index of its calling span in `callers`, or -1.
-    lookback: how many minutes the calling span may start before the called span.
+    lookback: how many minutes the calling span may start before the called span. A message can wait for any time.
     """
     if len(callers):
         caller = callers[position]
@@ -230,7 +230,10 @@ def pair(callees: CallSpans, callers: CallSpans, position: NDArray[np.int64], lo
     if (rows := (position >= 0) & ~in_time).any():
         called, calling = callees[rows], caller[rows]
         in_time[rows] = _is_within(called.start_minute, calling.start_minute, calling.minute, lookback)
-        is_near[rows] = in_time[rows] | _arrived_together(called, calling, lookback)
+        has_waited = (calling.kind == Kind.PRODUCER) & (calling.ts < called.ts)
+        is_received = has_waited & _needs_no_answer(called, calling)
+        is_near[rows] = in_time[rows] | is_received | _arrived_together(called, calling, lookback)
+        in_time[rows] |= has_waited
     crosses_boundary = (callees.is_entry & caller.is_client) | (caller.service != callees.service)
     is_call = is_near & crosses_boundary & (caller.kind != Kind.CONSUMER)
     return Pairs(callees, caller, position, is_near, is_call, in_time)
@@ -240,6 +243,15 @@ def _is_within(
     minute: NDArray[np.int64], first: NDArray[np.integer], last: NDArray[np.integer], lookback: int
 ) -> Flags:
     return np.asarray((minute - first >= -clock_skew(lookback) * MINUTE_S) & (minute - last <= lookback * MINUTE_S))
+
+
+def _needs_no_answer(callees: CallSpans, producers: CallSpans) -> Flags:
+    """Return for each pair whether a consumer receives a message that counts the same in the minute of its producer.
+
+    That minute cannot know of a much later consumer. If the producer names only a host, it has counted a call to that.
+    """
+    names_host = (producers.peer_type != NONE) & (producers.peer_type != MESSAGING)
+    return np.asarray((callees.kind == Kind.CONSUMER) & (~names_host | (callees.peer_type == MESSAGING)))
 
 
 def _arrived_together(callees: CallSpans, callers: CallSpans, lookback: int) -> Flags:

@@ -64,6 +64,10 @@ SELECT {_STORED_COLUMNS}, {OWN_KEY} AS key, {start_ns("s.")} AS ts, {MINUTE} AS 
 FROM spans_v2 AS s
 WHERE $spans AND s.kind NOT IN ('client', 'producer') AND s.trace_id IN ($traces) AND key IN ($keys)
 """)
+LINKED_TRACES = Template(f"""
+SELECT DISTINCT {LINK_KEY} AS key, {LINKED_TRACE} AS trace_id FROM {EACH_LINK}
+WHERE $spans AND {HAS_LINKS} AND key IN ($keys)
+""")
 LONG_SERVERS = Template(f"""
 SELECT {PARENT_KEY} AS key, s.duration AS duration FROM spans_v2 AS s
 WHERE $spans AND s.kind = 'server' AND s.duration >= {MIN_STREAM_DURATION} AND (s.service, s.name) IN ($methods)

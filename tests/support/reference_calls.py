@@ -81,9 +81,9 @@ class _Matching:
         return self._by_id.get((trace_id, span_id))
 
     def _queue_times(self, sender, receiver):
-        """Return the time in the queue, or none if it is beyond the lookback."""
+        """Return the time in the queue, or none if the clock of the receiver is far behind."""
         waited = max(0, receiver.start_time_unix_nano - sender.end_time_unix_nano)
-        return [waited] if self._is_near(sender, receiver) else []
+        return [waited] if waited or self._is_near(sender, receiver) else []
 
     def _gaps(self, caller, span):
         if caller.kind == PRODUCER:

@@ -32,7 +32,7 @@ class Consumer(CallTotals):
     wait_ns: Latency = Field(description="Time from the end of sending to the start of receiving.")
     behind_ns: int | None = Field(
         description="Set if the consumer is behind: p95 of the wait time in the last five minutes of the range, from "
-        "30 s on. It is `edge_lookback` if the wait time grew beyond that, because it cannot be measured then."
+        "30 s on."
     )
     last_seen: str = Field(description="The last minute in which it received a message, nanoseconds since 1970.")
 

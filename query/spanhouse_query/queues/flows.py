@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 from spanhouse_calls import EdgeTable
 from spanhouse_calls.edges import EDGE, LATENCIES
 from spanhouse_calls.spans import MESSAGING
+from spanhouse_runtime.units import MINUTE_NS, SECOND_NS, ceil_div
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.service_map.answer import Place
@@ -22,10 +23,12 @@ from spanhouse_query.store_access.time_range import TimeRange
 
 type Floats = NDArray[np.float64]
 
-_TOTALS = EdgeQuery(("stored", "calls", "errors", "named", "found", *LATENCIES, "first", "last"))
-_STEPS = EdgeQuery(("stored", "calls", "gap_ns"), start="unit_start")
+_USUAL_HISTORY = 15 * MINUTE_NS
 _ALL_QUEUES = "(client_type = 'messaging' OR server_type = 'messaging')"
-_ONE_QUEUE = f"{_ALL_QUEUES} AND (startsWith(client, {{queue:String}}) OR startsWith(server, {{queue:String}}))"
+_SENT = "server_type = 'messaging'"
+_OF_QUEUE = "(startsWith(client, {queue:String}) OR startsWith(server, {queue:String}))"
+_TOTALS = EdgeQuery(("stored", "calls", "errors", "named", "found", *LATENCIES, "first", "last"), where=_ALL_QUEUES)
+_STEPS = EdgeQuery(("stored", "calls", "gap_ns"), start="unit_start", where=_ALL_QUEUES)
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,17 +64,34 @@ async def read_totals(context: RequestContext, window: TimeRange, queue: str | N
     return replace(edges, table=edges.table.merge(*EDGE).calls)
 
 
-async def read_steps(context: RequestContext, timeline: Timeline, queue: str | None) -> EdgeTable:
-    """Return the edges to and from all queues or one, with the number of a step as the start of each row."""
-    edges = await _read(context, timeline.window, replace(_STEPS, step=timeline.step), queue)
-    return timeline.number_steps(edges.table)
+async def read_history(context: RequestContext, timeline: Timeline, queue: str | None) -> tuple[Timeline, EdgeTable]:
+    """Extend a timeline back to the time when its messages were sent, and return it with the edges of its steps.
+
+    These lead to and from all queues or one, and have the number of a step as their start.
+    """
+    history, query = _begin_at(timeline, timeline.window.start - _USUAL_HISTORY), replace(_STEPS, step=timeline.step)
+    edges = (await _read(context, history.window, query, queue)).table
+    receipts = timeline.number_steps(edges[edges.start >= timeline.window.start // SECOND_NS]).merge("start", *EDGE)
+    waits = receipts.latencies["gap_ns"]
+    sent_at = timeline.window.start + receipts.start * timeline.step - waits.quantiles([0.5])[:, 0]
+    if (is_earlier := (waits.n > 0) & (sent_at < history.window.start)).any():
+        end, history = history.window.start, _begin_at(timeline, int(sent_at[is_earlier].min()) - timeline.step)
+        sent = (await _read(context, TimeRange(history.window.start, end), replace(query, where=_SENT), queue)).table
+        queues = {edge.client for edge in receipts[is_earlier].edges()}
+        edges = EdgeTable.concatenate([sent[sent.has_name("server", queues)], edges])
+    return history, history.number_steps(edges)
+
+
+def _begin_at(timeline: Timeline, time: int) -> Timeline:
+    """Add whole steps before a timeline, so that it includes an earlier time."""
+    start, step = timeline.window.start, timeline.step
+    earlier_steps = min(ceil_div(start - time, step), start // step)
+    return Timeline(TimeRange(start - earlier_steps * step, timeline.window.end), step)
 
 
 async def _read(context: RequestContext, window: TimeRange, query: EdgeQuery, queue: str | None) -> MapEdges:
-    if queue is None:
-        query = replace(query, where=_ALL_QUEUES)
-    else:
-        query = replace(query, where=_ONE_QUEUE, parameters=(("queue", split_queue(queue)[0]),))
+    if queue is not None:
+        query = replace(query, where=f"{query.where} AND {_OF_QUEUE}", parameters=(("queue", split_queue(queue)[0]),))
     edges = await read_edges(context, window, query, only_messages=True)
     node_names = await context.reader.fetch_node_names()
     table = show_peers(edges.table, node_names)
@@ -89,7 +109,7 @@ def count_messages(edges: EdgeTable) -> Floats:
 
 
 def build_flows(steps: EdgeTable, count: int) -> defaultdict[str, Flow]:
-    """Return the flow of each queue. steps: a result of `read_steps`. count: the number of steps."""
+    """Return the flow of each queue. steps: a result of `read_history`. count: the number of steps."""
     table = steps.merge("start", *EDGE)
     waits = table.latencies["gap_ns"]
     quantiles = np.where(waits.n[:, np.newaxis] > 0, waits.quantiles([0.5, 0.95]), np.nan)

@@ -4,14 +4,13 @@ import math
 
 from anyio import to_thread
 from spanhouse_runtime.concurrently import run_both
-from spanhouse_runtime.units import MINUTE_NS, ceil_div
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.problems import not_found
 from spanhouse_query.queues.answer import BacklogSeries, ConsumerSeries, Queue, QueueAnswer, QueuesAnswer, State
 from spanhouse_query.queues.broker import broker_name, read_backlogs
 from spanhouse_query.queues.estimate import estimate_backlog, find_obstacle
-from spanhouse_query.queues.flows import Floats, build_flows, read_steps, read_totals
+from spanhouse_query.queues.flows import Floats, build_flows, read_history, read_totals
 from spanhouse_query.queues.summary import RECENT, Present, build_queues
 from spanhouse_query.service_map.answer import round_all
 from spanhouse_query.service_map.edges import MapEdges, align_window
@@ -32,13 +31,11 @@ async def get_queue(context: RequestContext, parameters: PeerParameters) -> Queu
     """Return the messages, wait times and backlog of a queue over time. The range is extended to whole steps."""
     context = parameters.narrow(context)
     name, timeline = parameters.name, Timeline.of(context, parameters.range, parameters.step)
-    # The messages that wait at the start were sent before it.
-    lookback_steps = ceil_div(context.settings.lookback * MINUTE_NS, timeline.step)
-    earlier = min(lookback_steps, timeline.window.start // timeline.step)
-    extended = Timeline(TimeRange(timeline.window.start - earlier * timeline.step, timeline.window.end), timeline.step)
     window = align_window(parameters.range, context.reader.now, context.settings.retention)
     edges, queues = await read_queues(context, window, name)
-    steps, backlogs = await run_both(read_steps(context, extended, name), read_backlogs(context, timeline, name))
+    history = read_history(context, timeline, name)
+    (extended, steps), backlogs = await run_both(history, read_backlogs(context, timeline, name))
+    earlier = extended.count_steps(timeline.window.start)
     queue = next((queue for queue in queues if queue.name == name), None)
     if queue is None:
         raise not_found(f"no queue named {name!r} has messages or metrics in this time range")
@@ -79,16 +76,15 @@ async def read_queues(
     context: RequestContext, window: TimeRange, name: str | None = None
 ) -> tuple[MapEdges, list[Queue]]:
     """Return all queues or one, with their state at the end of an aligned time range, and their edges."""
-    now, lookback = context.reader.now, context.settings.lookback * MINUTE_NS
-    edges = await read_totals(context, window, name)
+    now, edges = context.reader.now, await read_totals(context, window, name)
     # A sample may lack a slow or rare consumer.
     end = min(window.elapsed(now).end, edges.exact_end)
-    timeline = Timeline.of(context, TimeRange(end - lookback - 3 * RECENT, end))
-    backlogs = await read_backlogs(context, timeline, name)
-    if not backlogs and not len(edges.table):
+    timeline = Timeline.of(context, TimeRange(end - 3 * RECENT, end))
+    if not len(edges.table) and not await read_backlogs(context, timeline, name):
         return edges, []
-    steps = await read_steps(context, timeline, name)
-    present, names = Present(timeline, steps, backlogs, lookback, now), await context.reader.fetch_node_names()
+    timeline, steps = await read_history(context, timeline, name)
+    backlogs, names = await read_backlogs(context, timeline, name), await context.reader.fetch_node_names()
+    present = Present(timeline, steps, backlogs, now)
     return edges, await to_thread.run_sync(build_queues, edges, present, names.qualified)
 
 

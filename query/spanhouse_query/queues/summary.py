@@ -24,21 +24,18 @@ from spanhouse_query.services.percentiles import Latency
 RECENT = 5 * MINUTE_NS
 _BEHIND = 30 * SECOND_NS
 _LARGE_BACKLOG = 100
-# Wait times that come this close to the longest measurable one and then disappear have grown beyond it.
-_NEAR_LOOKBACK = 0.8
 
 
 @dataclass(frozen=True, slots=True)
 class Present:
     """The last minutes of a time range, from which the state of queues follows.
 
-    steps: a result of `read_steps` for the timeline. lookback: the longest measurable wait time in nanoseconds.
+    steps: the edges that `read_history` returns with the timeline.
     """
 
     timeline: Timeline
     steps: EdgeTable
     backlogs: Mapping[BrokerQueue, BrokerBacklog]
-    lookback: int
     now: int
 
     @property
@@ -129,7 +126,7 @@ def _build_consumers(edges: MapEdges, present: Present) -> defaultdict[str, list
                 type=edge.server_type,
                 latency_ns=latency,
                 wait_ns=wait,
-                behind_ns=_measure_delay(recent_waits.get(edge), wait, present.lookback),
+                behind_ns=_measure_delay(recent_waits.get(edge, NO_LATENCY)),
                 last_seen=str(last_minute * SECOND_NS),
                 **totals | messages,
             )
@@ -137,13 +134,9 @@ def _build_consumers(edges: MapEdges, present: Present) -> defaultdict[str, list
     return consumers
 
 
-def _measure_delay(recent: Latency | None, whole_range: Latency, lookback: int) -> int | None:
-    """Return how far a consumer is behind, or None. recent: its recent wait times; None if it received nothing."""
-    if recent is None:
-        return None
-    if recent.p95 is None:
-        return lookback if (whole_range.max or 0) >= max(_BEHIND, _NEAR_LOOKBACK * lookback) else None
-    return recent.p95 if recent.p95 >= _BEHIND else None
+def _measure_delay(recent_wait: Latency) -> int | None:
+    """Return how far a consumer is behind, or None."""
+    return recent_wait.p95 if (recent_wait.p95 or 0) >= _BEHIND else None
 
 
 def _is_stalled(flow: Flow, consumers: Sequence[Consumer], present: Present) -> bool:

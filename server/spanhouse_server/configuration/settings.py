@@ -549,8 +549,8 @@ class Settings:
         types.duration(60.0, 43_200.0),
         900.0,
         "Maximum time between a client span and the start of its server span, or between their arrivals if a clock "
-        "is wrong, in whole minutes. Larger values find longer waits in queues, but read more data. The service map "
-        "reports the share of calls that were matched. Must be equal on collectors and query services.",
+        "is wrong, in whole minutes. Larger values read more data. The service map reports the share of calls that "
+        "were matched. Must be equal on collectors and query services.",
     )
 
     self_tracing: bool = OPERATION.option(

@@ -164,8 +164,9 @@ def test_only_the_slow_consumer_is_behind(queues):
 
 
 @pytest.mark.slow
-def test_consumer_stays_behind_when_its_wait_time_exceeds_the_lookback(queues):
-    assert (queues["far"]["behind_ns"], queues["far"]["backlog"]["messages"]) == (15 * MINUTE, None)
+def test_wait_time_and_backlog_grow_beyond_the_lookback(queues):
+    assert queues["far"]["behind_ns"] == pytest.approx(29.8 * MINUTE, rel=0.02)
+    assert queues["far"]["backlog"]["messages"] == pytest.approx(300, rel=0.03)
 
 
 @pytest.mark.slow

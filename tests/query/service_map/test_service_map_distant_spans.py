@@ -56,9 +56,10 @@ def test_cached_minute_gets_its_caller_with_a_wrong_clock(service, tenant, offse
     assert ends(edges_in_minute(service, tenant, now, q='service = "api"')) == [("phone", "api")]
 
 
-def test_time_in_the_queue_is_from_the_start_of_a_job_and_unknown_with_a_wrong_clock(service, tenant):
+def test_time_in_the_queue_is_from_the_start_of_a_job_and_unknown_if_it_would_be_negative(service, tenant):
     end = time.time_ns() - MINUTE
-    producers = [span(kind=PRODUCER, start=end - 3 * HOUR - 4 * MINUTE, duration=0, attributes=QUEUE) for _ in "12"]
+    starts = (end - 3 * HOUR - 4 * MINUTE, end + 20 * MINUTE)
+    producers = [span(kind=PRODUCER, start=start, duration=0, attributes=QUEUE) for start in starts]
     job = span(kind=CONSUMER, parent=producers[0], start=end - 3 * HOUR, duration=3 * HOUR)
     other = span(kind=CONSUMER, parent=producers[1], start=end)
     service.feed([request({"web": producers, "etl": [job], "mail": [other]})], tenant=tenant)

@@ -77,7 +77,7 @@ class MessageWait(TypicalDuration):
     columns = (*TypicalDuration.columns, "requests")
 
     def is_unmeasured(self, totals: Floats) -> Bools:
-        """Find messages without a wait. They may have been sent before the lookback."""
+        """Find messages without a wait. The spans that sent them are not stored."""
         return np.asarray((totals[0] == 0) & (totals[4] > 0))
 
 
