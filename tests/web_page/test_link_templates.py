@@ -114,8 +114,5 @@ def test_producer_leads_to_a_late_consumer(server, session):
     server.export(request({"shop": [producer], "mail": [consumer]}), "consumers")
 
     panel = open_span(server, session, "consumers", producer).get_by_label("Selected span")
-    expect(panel).to_contain_text("No spans found. Searched from")
-    panel.get_by_role("button", name="Search 24 hours").click()
-    expect(panel).to_contain_text("to now.")
     panel.get_by_role("link", name="mail: process").click()
     expect(panel).to_contain_text(consumer.span_id.hex())

@@ -9,7 +9,7 @@ from anyio import to_thread
 
 from spanhouse_query.analyze.names import Name
 from spanhouse_query.analyze.periods import Analysis, Result, spill_settings
-from spanhouse_query.analyze.statements import ALL, Statements
+from spanhouse_query.analyze.statements import ALL
 from spanhouse_query.filters import LOG
 from spanhouse_query.filters.formatting import format_value, value_type
 from spanhouse_query.filters.lexer import STRING
@@ -51,7 +51,8 @@ async def _find_shared_keys(analysis: Analysis, result: Result, name: Name, keys
     """Return the keys whose filter may find other groups too. A group takes a row's first value, and a filter any."""
     if not keys or not result.cells[ALL, ALL]["may_overlap"]:
         return set()
-    where, build = await analysis.select(result.period.time_range), Statements(analysis.subject, [name], [])
+    time_range = result.period.time_range
+    where, build = await analysis.select(time_range), await analysis.build_statements(time_range, name)
     sql = build.other_values(where.sql)
     bound = where.parameters | build.bind.parameters | {"limit": _MAX_OTHER_VALUES}
     rows = await analysis.reader.rows_with(spill_settings(analysis.reader.pool.limits.memory), sql, bound)

@@ -2,11 +2,10 @@
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
-from functools import partial
 from typing import NamedTuple
 
 from anyio import to_thread
-from spanhouse_runtime.units import DAY_NS, HOUR_NS, MINUTE_NS
+from spanhouse_runtime.units import MINUTE_NS
 from spanhouse_storage import QueryTooLarge
 from spanhouse_storage.engine.interface import Settings
 from spanhouse_storage.semantics.span_columns import START_NS
@@ -17,10 +16,11 @@ from spanhouse_query.analyze.small_steps import withhold_small_steps
 from spanhouse_query.analyze.statements import ALL, IS_NO_PART, Cells, Statements
 from spanhouse_query.filters import LOG, Subject
 from spanhouse_query.filters.ast import Attribute
-from spanhouse_query.filters.log_filter import build_log_filter
+from spanhouse_query.filters.log_filter import LOGGED_TRACES, build_log_filter
 from spanhouse_query.filters.operation_names import counts_once
 from spanhouse_query.filters.search import Search
 from spanhouse_query.filters.span_filter import SpanFilter, build_span_filter, has_sampled_spans
+from spanhouse_query.filters.trace_reach import find_reach
 from spanhouse_query.services.requests import RequestView
 from spanhouse_query.store_access.check_spans import IS_NO_CHECK
 from spanhouse_query.store_access.reader import FilterHint, Reader
@@ -29,9 +29,6 @@ from spanhouse_query.store_access.time_range import TimeRange
 
 # Exact percentiles keep several copies of each value, and own times the children of each span.
 _BYTES_PER_VALUE = 200
-# How far before the range the children of long spans are read, and their traces (see SPANS_NEAR_RANGE).
-_CHILDREN_REACH = DAY_NS
-_TRACE_REACH = HOUR_NS
 
 
 class _Plan(NamedTuple):
@@ -52,12 +49,8 @@ class _Plan(NamedTuple):
             return ("quantile", "distinct")
         return ("quantile",) if self.one_in > 1 else ()
 
-    def estimates(self, groups: Sequence[Name], measure: Measure) -> bool:
-        if self.lead > _TRACE_REACH and _reads_traces(groups, measure):
-            return True
-        if measure.is_own_time and (self.one_in > 1 or self.lead > _CHILDREN_REACH):
-            return True
-        return measure.function in self.estimated
+    def estimates(self, measure: Measure) -> bool:
+        return (measure.is_own_time and self.one_in > 1) or measure.function in self.estimated
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,8 +121,20 @@ class Analysis:
         except QueryTooLarge:
             return await self._read(period, where, hashes, plan._replace(is_frugal=True), is_sampled=is_sampled)
 
+    async def build_statements(self, time_range: TimeRange, name: Name) -> Statements:
+        """Return the statements for the values of one name."""
+        return Statements(
+            self.subject, [name], [], spans_of_traces=await self._find_spans_of_traces(time_range, [name])
+        )
+
+    async def _find_spans_of_traces(self, time_range: TimeRange, names: Sequence[Name | None]) -> str:
+        if not (owners := {name.owner for name in names if name and name.owner}):
+            return "false"
+        others = LOGGED_TRACES if self.subject is LOG else ""
+        return await find_reach(self.reader, time_range, only_roots=owners == {"root"}, others=others)
+
     async def _has_durations(self, name: Name, time_range: TimeRange) -> bool:
-        where, build = await self.select(time_range), Statements(self.subject, [name], [])
+        where, build = await self.select(time_range), await self.build_statements(time_range, name)
         sql, settings = build.value_forms(where.sql), spill_settings(self.reader.pool.limits.memory)
         (row,) = await self.reader.rows_with(settings, sql, where.parameters | build.bind.parameters)
         numbers, durations = int(row["numbers"]), int(row["durations"])
@@ -140,9 +145,8 @@ class Analysis:
         return durations > numbers
 
     async def _find_lead(self, where: SpanFilter, start: int) -> int:
-        """Return how long before `start` a selected long span began, if the measures depend on other spans."""
-        needs_others = any(measure.is_own_time or _reads_traces(self.groups, measure) for measure in self.measures)
-        if self.subject is LOG or not needs_others:
+        """Return how long before `start` a selected long span began, if the measures depend on its children."""
+        if self.subject is LOG or not any(measure.is_own_time for measure in self.measures):
             return 0
         sql = f"SELECT minOrNull({START_NS}) AS first_start FROM spans_v2 WHERE duration > {MINUTE_NS} AND {where.sql}"
         (row,) = await self.reader.rows(sql, where.parameters)
@@ -160,6 +164,7 @@ class Analysis:
     async def _read(
         self, period: Period, where: SpanFilter, hashes: Sequence[int] | None, plan: _Plan, *, is_sampled: bool
     ) -> Result:
+        names = (*self.groups, self.person, *(measure.argument for measure in self.measures))
         build = Statements(
             self.subject,
             self.groups,
@@ -168,13 +173,14 @@ class Analysis:
             only_requests=self.parameters.spans == "entry",
             estimated=plan.estimated,
             person=self.person,
+            spans_of_traces=await self._find_spans_of_traces(period.time_range, names),
         )
         order, groups = self.parameters.order.upper(), None
         settings = spill_settings(self.reader.pool.limits.memory) if plan.is_frugal else {}
         bound = where.parameters | build.bind.parameters | {"limit": self.parameters.limit, "one_in": plan.one_in}
         bound["min_people"] = self.parameters.min_people
         bound["listed_people"] = self.parameters.min_people + 1  # one can be NOBODY
-        bound["first_start"] = period.time_range.start - min(plan.lead, _CHILDREN_REACH)
+        bound["first_start"] = period.time_range.start - plan.lead
         if plan.is_frugal and hashes is None:
             rows = await self.reader.rows_with(settings, build.largest_groups(where.sql, self.sort, order), bound)
             hashes, groups = [int(row["hash"]) for row in rows], int(rows[0]["groups"]) if rows else 0
@@ -187,8 +193,7 @@ class Analysis:
             groups = int(cells[ALL, ALL]["groups"]) if cells else 0
         if self.person:
             cells = await to_thread.run_sync(withhold_small_steps, cells, self.parameters.min_people)
-        estimates = partial(plan.estimates, self.groups)
-        return Result(period, cells, groups, is_sampled, estimates, withholds=self.person is not None)
+        return Result(period, cells, groups, is_sampled, plan.estimates, withholds=self.person is not None)
 
     async def select(self, time_range: TimeRange) -> SpanFilter:
         parameters, node = self.parameters, self.search.node if self.search else None
@@ -212,10 +217,6 @@ class Analysis:
         roles = await read_roles(self.reader, time_range)
         view = RequestView(roles, shows_sidecars=roles.is_sidecar(parameters.service or ""))
         return view.of_spans(where, only_requests=True)
-
-
-def _reads_traces(groups: Sequence[Name], measure: Measure) -> bool:
-    return any(name and name.owner for name in (*groups, measure.argument))
 
 
 def spill_settings(memory: int) -> Settings:

@@ -16,7 +16,6 @@ from spanhouse_query.filters.ast import Attribute, Field
 from spanhouse_query.filters.durations import seconds_sql
 from spanhouse_query.filters.literals import SEVERITIES
 from spanhouse_query.filters.nested_values import NESTED_TYPES
-from spanhouse_query.filters.related_spans import SPANS_NEAR_RANGE
 from spanhouse_query.filters.span_filter import MAX_DURATION
 from spanhouse_query.filters.values import SEVERITY_LEVEL, Bindings, all_values_of, first_value_of, is_single, value_of
 from spanhouse_query.services.percentiles import weighted_percentiles_sql
@@ -78,6 +77,7 @@ class Statements:
     estimated: which of the functions `quantile` and `distinct` to estimate, which needs little memory.
     person: what identifies a person. Groups of fewer than {min_people} count nowhere, not even in the total.
         Nor do those in which fewer have a value for a measure.
+    spans_of_traces: SQL for the spans that `root.` and `trace.` refer to.
     Own times come from one of {one_in} traces.
     """
 
@@ -91,7 +91,9 @@ class Statements:
         only_requests: bool = False,
         estimated: Collection[str] = (),
         person: Name | None = None,
+        spans_of_traces: str,
     ) -> None:
+        self._spans_of_traces = spans_of_traces
         self.bind = Bindings("name")
         self._subject = subject
         self._is_sampled = is_sampled
@@ -306,7 +308,7 @@ FROM (SELECT substring({key}, 2) AS written FROM {self._source}
         return f"""{source}
     ANY LEFT JOIN (
         SELECT trace_id AS trace_key, {", ".join(columns)}
-        FROM spans_v2 WHERE {SPANS_NEAR_RANGE} AND ({_IS_ROOT if only_roots else " OR ".join(conditions)})
+        FROM spans_v2 WHERE {self._spans_of_traces} AND ({_IS_ROOT if only_roots else " OR ".join(conditions)})
         GROUP BY trace_key
     ) AS t ON trace_key = trace_id"""
 

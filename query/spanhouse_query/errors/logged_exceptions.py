@@ -2,7 +2,8 @@
 
 from spanhouse_query.filters import LOG
 from spanhouse_query.filters.exception_events import HAS_EXCEPTION
-from spanhouse_query.filters.log_filter import LOGS_IN_RANGE, TRACE_MARGIN, build_log_filter
+from spanhouse_query.filters.log_filter import LOGS_IN_RANGE, build_log_filter
+from spanhouse_query.filters.related_spans import SPANS_DURING_RANGE
 from spanhouse_query.store_access.ownership import LOG_IN_ENVIRONMENT
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import TimeRange
@@ -44,9 +45,7 @@ _OF_SPANS = f"""
         (
             SELECT service, trace_id, arrayJoin(arrayFilter(e -> e.name = 'exception', events)) AS event
             FROM spans_v2
-            PREWHERE tenant = {{tenant:String}} AND has(events.name, 'exception')%s
-                AND ts >= fromUnixTimestamp64Nano({{from:Int64}} - {TRACE_MARGIN}, 'UTC')
-                AND ts < fromUnixTimestamp64Nano({{to:Int64}} + {TRACE_MARGIN}, 'UTC')
+            PREWHERE {SPANS_DURING_RANGE} AND has(events.name, 'exception')%s
         )
         ARRAY JOIN arrayPushBack(
             arrayMap(n -> toString(intDiv(event.time, 1000000000) + n), [-1, 0, 1]), hex(trace_id)) AS place"""

@@ -10,7 +10,7 @@ from spanhouse_storage.semantics.span_columns import START_NS
 
 from spanhouse_query.errors.logged_exceptions import IS_LOGGED_EXCEPTION
 from spanhouse_query.filters.log_filter import LOGS_IN_RANGE
-from spanhouse_query.filters.related_spans import marked_ancestors, span_parents
+from spanhouse_query.filters.related_spans import SPANS_DURING_RANGE, marked_ancestors, span_parents
 from spanhouse_query.filters.span_filter import SpanFilter
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import TimeRange, range_parameters
@@ -54,7 +54,7 @@ async def build_is_record_repeated(
     if not await reader.rows(sql, range_parameters(time_range), service=service or ""):
         return "0"
     identity = _identity("type", "full_text", "stack", compared_frames, plain_frames="plain_frames")
-    spans = span_parents(f"trace_id IN ({several})", is_near=True)
+    spans = span_parents(f"trace_id IN ({several})", SPANS_DURING_RANGE)
     # The outer span may be missing, because it has not ended yet.
     exceptions = f"""
             SELECT r.trace AS trace, r.identity AS identity, s.parent_span_id AS parent_span_id, s.started AS started

@@ -112,11 +112,11 @@ class InTrace:
     """Condition that at least one span of the same trace satisfies `operand`.
 
     For this condition, and all others that concern several spans, only spans that start in the time range count.
-    is_near: whether spans near the time range count too, see `SPANS_NEAR_RANGE`.
+    owner: set for `root.` and `trace.`, for which the spans outside the time range count too.
     """
 
     operand: Node
-    is_near: bool = False
+    owner: str | None = None
 
 
 @dataclass(frozen=True, slots=True)

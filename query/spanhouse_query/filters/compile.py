@@ -43,6 +43,7 @@ from spanhouse_query.filters.text_search import (
     resource_pattern,
 )
 from spanhouse_query.filters.values import EVENT_NAME, Bindings, number_of, value_of
+from spanhouse_query.store_access.time_range import SPANS_IN_RANGE
 
 type TextSearch = Callable[[str, Bindings], str]
 
@@ -75,7 +76,8 @@ class StoredAttributes:
     resource_texts: the plain texts that resources of log records contain.
     has_lists: whether log records may have lists or maps.
     paths: those of `nested_attributes` whose key may be a path into a map.
-    has_exception_events: whether spans have exceptions in log records. The condition then needs {from} and {to}.
+    exception_events: SQL from `find_exception_events`. The condition then needs {from} and {to}.
+    spans_of_traces: SQL for the spans that `root.` and `trace.` refer to.
     is_request: SQL for `kind = request`. stand_ins: by workload, the sidecars whose spans stand for it.
     """
 
@@ -86,7 +88,8 @@ class StoredAttributes:
     resource_texts: Set[Contains] = frozenset()
     has_lists: bool = True
     paths: Set[Attribute] = frozenset()
-    has_exception_events: bool = False
+    exception_events: str | None = None
+    spans_of_traces: str = SPANS_IN_RANGE
     is_request: str = _FALSE
     stand_ins: Mapping[str, Sequence[str]] = dataclass_field(default_factory=dict)
 
@@ -120,8 +123,8 @@ class _Compiler:
 
     def compile(self, node: Node) -> str:
         sql = self._node(node)
-        if self._attributes.has_exception_events and asks_for_exception(node):
-            return f"({sql} OR {has_exception_event(self._exception_event(node))})"
+        if (events := self._attributes.exception_events) and asks_for_exception(node):
+            return f"({sql} OR {has_exception_event(events, self._exception_event(node))})"
         return sql
 
     def _exception_event(self, leaf: Node) -> str:
@@ -148,8 +151,8 @@ class _Compiler:
                 return "true"
             case Contains(text):
                 return self._search(text, self._bind) if self._search else self._text(node)
-            case InTrace(operand, is_near):
-                return in_trace(self.compile(operand), is_near=is_near)
+            case InTrace(operand, owner):
+                return in_trace(self.compile(operand), self._attributes.spans_of_traces if owner else SPANS_IN_RANGE)
             case HasRelative("ancestor"):
                 return self._ancestor(node, [])
             case HasRelative(relative, operand):

@@ -17,13 +17,14 @@ from spanhouse_query.filters.ast import (
     Field,
     HasRelative,
     In,
+    InTrace,
     Node,
     leaves,
     names_in,
     walk,
 )
 from spanhouse_query.filters.compile import ATTRIBUTE_MAPS, SERVICE_NAME, Condition, StoredAttributes, compile_filter
-from spanhouse_query.filters.exception_events import asks_for_exception, has_exception_events
+from spanhouse_query.filters.exception_events import asks_for_exception, find_exception_events
 from spanhouse_query.filters.grammar import parse
 from spanhouse_query.filters.lexer import FILTER, tokenize
 from spanhouse_query.filters.literals import PATTERNS, parse_literal
@@ -32,6 +33,7 @@ from spanhouse_query.filters.nested_values import NESTED_TYPES, parent_keys
 from spanhouse_query.filters.search import Search
 from spanhouse_query.filters.subject import LOG, SPAN, Subject
 from spanhouse_query.filters.text_search import in_resource_sql, resource_pattern
+from spanhouse_query.filters.trace_reach import find_reach
 from spanhouse_query.filters.values import Bindings
 from spanhouse_query.filters.word_index import find_requirements, has_rare_token, narrow_search
 from spanhouse_query.http_api.problems import invalid_parameter
@@ -114,7 +116,10 @@ async def node_condition(
     if subject is LOG:
         stored = replace(stored, resource_texts=await _resource_texts(reader, node))
     if span_range and any(map(asks_for_exception, leaves(node))):
-        stored = replace(stored, has_exception_events=await has_exception_events(reader, span_range))
+        stored = replace(stored, exception_events=await find_exception_events(reader, span_range))
+    if span_range and (owners := {part.owner for part in walk(node) if isinstance(part, InTrace) and part.owner}):
+        reach = await find_reach(reader, span_range, only_roots=owners == {"root"})
+        stored = replace(stored, spans_of_traces=reach)
     if subject is SPAN:
         return await _span_condition(reader, node, stored, span_range or reader.time_range, prefix)
     if indexed_records is None:

@@ -264,7 +264,7 @@ class FilterGrammar:
 def _in_trace(owner: Owner, condition: Node) -> Node:
     if owner == "root":
         condition = And((IS_ROOT, condition))
-    return InTrace(condition, is_near=True)
+    return InTrace(condition, owner)
 
 
 def _combine_meanings(meanings: dict[Field | Attribute, Node], operator: str) -> Node:

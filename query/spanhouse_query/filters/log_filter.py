@@ -3,8 +3,6 @@
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from spanhouse_runtime.units import MINUTE_NS
-
 from spanhouse_query.filters import LOG, FilterError
 from spanhouse_query.filters.ast import Node
 from spanhouse_query.filters.compile import Condition
@@ -12,6 +10,7 @@ from spanhouse_query.filters.condition import node_condition, report_readings
 from spanhouse_query.filters.grammar import read_search
 from spanhouse_query.filters.related_spans import in_trace
 from spanhouse_query.filters.trace_grammar import read_traces
+from spanhouse_query.filters.trace_reach import SPANS_NEAR_RANGE, find_reach
 from spanhouse_query.http_api.problems import Problem, invalid_parameter
 from spanhouse_query.store_access.ownership import LOG_IN_ENVIRONMENT
 from spanhouse_query.store_access.reader import Reader
@@ -22,12 +21,11 @@ _FROM, _TO = (f"fromUnixTimestamp64Nano({{{name}:Int64}}, 'UTC')" for name in ("
 LOGS_IN_RANGE = f"""{SPANS_IN_RANGE}
     AND toStartOfFiveMinutes(ts) BETWEEN toStartOfFiveMinutes({_FROM}) AND toStartOfFiveMinutes({_TO})"""
 """SQL condition for the tenant's records in a time range. `range_parameters` returns its parameters."""
+LOGGED_TRACES = f"SELECT trace_id FROM logs WHERE {LOGS_IN_RANGE}"
 LOG_MINUTES = f"""(
     SELECT tenant, minute AS ts, service, severity, records, bytes FROM log_counts_1m
     WHERE toStartOfHour(minute) BETWEEN toStartOfHour({_FROM}) AND toStartOfHour({_TO}))"""
 """The counts of the hours of a range, with the columns that conditions on the time, service and severity need."""
-TRACE_MARGIN = 5 * MINUTE_NS
-"""How long before and after the spans of its trace a record can be."""
 SPANS_FROM = "spans_from"
 """A parameter that only conditions with a filter on traces have."""
 
@@ -87,7 +85,9 @@ async def _traces_condition(reader: Reader, time_range: TimeRange, text: str) ->
     with filter_errors_of("traces"):
         node = report_readings(reader, read_traces(text), "traces")
         spans = await node_condition(reader, node, text, prefix="t", span_range=time_range)
+    reach = await find_reach(reader, time_range, others=LOGGED_TRACES)
+    sql = in_trace(spans.sql).replace(SPANS_NEAR_RANGE, reach).replace(SPANS_IN_RANGE, reach)
     # The spans have their own range, which stays the same while a search reads the records in windows.
-    sql = in_trace(spans.sql).replace("{from:", "{spans_from:").replace("{to:", "{spans_to:")
-    bounds = {SPANS_FROM: max(0, time_range.start - TRACE_MARGIN), "spans_to": time_range.end + TRACE_MARGIN}
+    sql = sql.replace("{from:", "{spans_from:").replace("{to:", "{spans_to:")
+    bounds = {SPANS_FROM: time_range.start, "spans_to": time_range.end}
     return Condition(sql, spans.parameters | bounds)

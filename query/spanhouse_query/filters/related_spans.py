@@ -1,38 +1,29 @@
 """SQL conditions on a span that depend on other spans of its trace, such as its parent."""
 
-from spanhouse_storage.semantics.span_columns import START_NS
+from spanhouse_storage.semantics.span_columns import KEY_TIME, LONG_DURATIONS, START_NS
 
 from spanhouse_query.filters.ast import Relative
+from spanhouse_query.filters.trace_reach import SPANS_NEAR_RANGE
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE
 
 _MAX_GENERATIONS = 250
 _MAX_PASSED = 100  # parents can form a cycle
 _HAS_PARENT = "parent_span_id != toFixedString('', 8)"
-_FROM = "fromUnixTimestamp64Nano({from:Int64}, 'UTC')"
 _TO = "fromUnixTimestamp64Nano({to:Int64}, 'UTC')"
-_FIRST_START = f"""(
-    SELECT minOrNull(greatest(start_minute, {_FROM} - INTERVAL 1 HOUR)) FROM long_spans
-    WHERE tenant = {{tenant:String}} AND start_minute < {_FROM}
-        AND minute BETWEEN toStartOfMinute({_FROM}) AND {_TO})"""
-_LAST_END = f"""(
-    SELECT max(minute) FROM long_spans
-    WHERE tenant = {{tenant:String}} AND start_minute < {_TO} AND minute BETWEEN {_TO} AND {_TO} + INTERVAL 1 HOUR)"""
-SPANS_NEAR_RANGE = f"""tenant = {{tenant:String}}
-    AND ts >= ifNull({_FIRST_START}, {_FROM}) - INTERVAL 5 MINUTE
-    AND ts < greatest({_TO}, assumeNotNull({_LAST_END})) + INTERVAL 5 MINUTE"""
-"""SQL condition for the spans within five minutes of a range, which its long spans extend by up to an hour."""
+SPANS_DURING_RANGE = f"""({SPANS_NEAR_RANGE} OR tenant = {{tenant:String}} AND duration >= {LONG_DURATIONS.start}
+    AND toStartOfMinute({KEY_TIME}) IN (
+        SELECT minute FROM long_spans WHERE tenant = {{tenant:String}} AND minute >= {_TO} AND start_minute < {_TO}))"""
+"""SQL condition for all spans that were running in a time range, and others. A long span counts at its end."""
 
 
-def spans_with(condition: str, columns: str, *, is_near: bool = False) -> str:
-    """Return an SQL subquery for the spans that satisfy an SQL condition."""
-    return (
-        f"SELECT {columns} FROM spans_v2 PREWHERE {SPANS_NEAR_RANGE if is_near else SPANS_IN_RANGE} AND ({condition})"
-    )
+def spans_with(condition: str, columns: str, spans: str = SPANS_IN_RANGE) -> str:
+    """Return an SQL subquery for those of some spans that satisfy an SQL condition."""
+    return f"SELECT {columns} FROM spans_v2 PREWHERE {spans} AND ({condition})"
 
 
-def in_trace(condition: str, *, is_near: bool = False) -> str:
-    """Return an SQL condition for all spans of those traces in which at least one span satisfies `condition`."""
-    return f"trace_id IN ({spans_with(condition, 'trace_id', is_near=is_near)})"
+def in_trace(condition: str, spans: str = SPANS_IN_RANGE) -> str:
+    """Return an SQL condition for all spans of those traces in which at least one of `spans` satisfies `condition`."""
+    return f"trace_id IN ({spans_with(condition, 'trace_id', spans)})"
 
 
 def has_relative(relative: Relative, condition: str) -> str:
@@ -60,9 +51,9 @@ def has_ancestor(condition: str, candidates: str) -> str:
     SELECT trace, origin FROM climbing WHERE (trace, at) IN ({ancestors}))"""
 
 
-def span_parents(condition: str, *, is_near: bool = False) -> str:
+def span_parents(condition: str, spans: str = SPANS_IN_RANGE) -> str:
     """Return an SQL subquery for the ids, the parents and the starts of some spans."""
-    return spans_with(condition, f"trace_id, span_id, parent_span_id, {START_NS} AS started", is_near=is_near)
+    return spans_with(condition, f"trace_id, span_id, parent_span_id, {START_NS} AS started", spans)
 
 
 def marked_ancestors(marked: str, spans: str) -> str:

@@ -19,7 +19,14 @@ from spanhouse_query.config import QueryConfig
 from spanhouse_query.filters.log_filter import LOGS_IN_RANGE
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.tenant_queries import TenantQueries
-from spanhouse_query.important_traces.copying import AUTOMATIC, PINNED, CopyLimits, copy_traces, read_originals
+from spanhouse_query.important_traces.copying import (
+    ANY_TIME,
+    AUTOMATIC,
+    PINNED,
+    CopyLimits,
+    copy_traces,
+    read_originals,
+)
 from spanhouse_query.important_traces.marks import Mark, read_marks, write_marks
 from spanhouse_query.important_traces.pinned_rows import flag_pinned_rows
 from spanhouse_query.important_traces.progress import Progress
@@ -128,7 +135,7 @@ class Archiver:
                 marks = await read_marks(reader, OF_TRACES, trace_ids=bind_trace_ids(trace_ids))
                 done = {mark.id for mark in marks if mark.reason == "incident"}
                 traces = await read_originals(reader, set(trace_ids) - done)
-                await _copy(reader, traces, AUTOMATIC)  # first, because here the marks are the progress
+                await _copy(reader, traces, AUTOMATIC, ANY_TIME)  # first, because here the marks are the progress
                 await write_marks(reader, [Mark(key, "incident", trace.start) for key, trace in traces.items()])
 
     async def _keep_window(self, tenant: str, sizes: Mapping[int, int]) -> None:
@@ -144,11 +151,11 @@ class Archiver:
             if ids := {row["id"] for row in await reader.rows(_MARKED_IN_WINDOW_SQL, range_parameters(window))}:
                 marks += await read_marks(reader, OF_TRACES, trace_ids=bind_trace_ids(ids))
             pinned = {mark.id for mark in marks if mark.reason == "pinned"}
-            await _copy(reader, pinned, PINNED)
-            await _copy(reader, {mark.id for mark in marks} - pinned, AUTOMATIC)
+            await _copy(reader, pinned, PINNED, window)
+            await _copy(reader, {mark.id for mark in marks} - pinned, AUTOMATIC, window)
         await self._progress.record(tenant, sizes)
 
 
-async def _copy(reader: Reader, trace_ids: Collection[str], limits: CopyLimits) -> None:
-    for trace_id in await copy_traces(reader, trace_ids, limits):
+async def _copy(reader: Reader, trace_ids: Collection[str], limits: CopyLimits, log_range: TimeRange) -> None:
+    for trace_id in await copy_traces(reader, trace_ids, limits, log_range):
         logger.warning("cannot copy the important trace %s within the limits of a query, skipping it", trace_id)

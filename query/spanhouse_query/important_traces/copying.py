@@ -4,13 +4,13 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from spanhouse_runtime.units import HOUR_NS
+from spanhouse_runtime.units import HOUR_NS, MINUTE_NS
 from spanhouse_storage import QueryTimeout, QueryTooLarge
 
 from spanhouse_query.filters import LOG
-from spanhouse_query.filters.log_filter import LOGS_IN_RANGE, TRACE_MARGIN
+from spanhouse_query.filters.log_filter import LOGS_IN_RANGE
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
+from spanhouse_query.store_access.time_range import MAX_STORED_TIME, SPANS_IN_RANGE, TimeRange, range_parameters
 from spanhouse_query.traces.copies import LOGS, OF_TRACES, SPANS, CopiedTable, StoredTrace, read_copies
 from spanhouse_query.traces.extent import TRACE_ID_IN, bind_trace_ids
 
@@ -26,6 +26,8 @@ GROUP BY trace_id
 _RECORDS_SQL = (
     f"SELECT lower(hex(trace_id)) AS id, count() AS records FROM important_logs WHERE {OF_TRACES} GROUP BY id"
 )
+ANY_TIME = TimeRange(0, MAX_STORED_TIME)
+_CLOCK_SKEW = 5 * MINUTE_NS
 # The defaults of inserts collect hundreds of megabytes in memory.
 _SETTINGS = {"min_insert_block_size_bytes": 16 << 20, "max_block_size": 2048, "parallel_distributed_insert_select": 0}
 
@@ -51,8 +53,13 @@ async def count_copied_records(reader: Reader, trace_ids: Iterable[str]) -> dict
     return {row["id"]: row["records"] for row in await reader.rows(_RECORDS_SQL, trace_ids=bind_trace_ids(trace_ids))}
 
 
-async def copy_traces(reader: Reader, trace_ids: Collection[str], limits: CopyLimits) -> set[str]:
-    """Complete the copies of traces. Return the ids of those that exceed the limits of a query even alone."""
+async def copy_traces(
+    reader: Reader, trace_ids: Collection[str], limits: CopyLimits, log_range: TimeRange = ANY_TIME
+) -> set[str]:
+    """Complete the copies of traces. Return the ids of those that exceed the limits of a query even alone.
+
+    log_range: where to search for records, besides the time of the spans.
+    """
     if not trace_ids:
         return set()
     originals, copies = await read_originals(reader, trace_ids), await read_copies(reader, trace_ids)
@@ -61,8 +68,8 @@ async def copy_traces(reader: Reader, trace_ids: Collection[str], limits: CopyLi
     if await reader.freshness(LOG.resources):
         ranges = {}
         for trace_id, trace in (copies | originals).items():
-            start = min(trace.start, copies.get(trace_id, trace).start)
-            ranges[trace_id] = TimeRange(start - TRACE_MARGIN, trace.end + TRACE_MARGIN)
+            start = min(trace.start, copies.get(trace_id, trace).start) - _CLOCK_SKEW
+            ranges[trace_id] = TimeRange(min(start, log_range.start), max(trace.end + _CLOCK_SKEW, log_range.end))
         failed = await _copy(reader, LOGS, ranges, await count_copied_records(reader, trace_ids), limits.records)
     ranges = {
         trace_id: TimeRange(trace.start, trace.last + 1)

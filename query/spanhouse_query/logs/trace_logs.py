@@ -5,10 +5,10 @@ from typing import Literal
 
 from anyio import to_thread
 from pydantic import Field
-from spanhouse_runtime.units import HOUR_NS
+from spanhouse_runtime.units import HOUR_NS, MINUTE_NS
 
 from spanhouse_query.filters.compile import Condition
-from spanhouse_query.filters.log_filter import TRACE_MARGIN, build_log_filter
+from spanhouse_query.filters.log_filter import build_log_filter
 from spanhouse_query.http_api.cursor import hash_parameters
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Parameters, TraceIdPrefix
@@ -24,14 +24,18 @@ from spanhouse_query.traces.analysis.tree import SpanTree, build_tree, read_tree
 from spanhouse_query.traces.copies import is_unexpired, read_copies
 from spanhouse_query.traces.extent import MAX_SPANS, TRACE_ID_IN, bind_trace_ids, locate_trace, locate_traces
 
-# Unlike the extent of a trace, this includes the start of long spans, and the end of the last span.
-_TIMES_SQL = f"""
-SELECT
-    toUnixTimestamp64Nano(first) AS start, toUnixTimestamp64Nano(greatest(last, ended)) AS end,
-    root.missing AS lacks_root
+# Unlike the extent of a trace, this includes the start of long spans.
+_STARTS_SQL = f"""
+SELECT toUnixTimestamp64Nano(first) AS start, root.missing AS lacks_root
 FROM trace_index
 PREWHERE tenant = {{tenant:String}} AND {TRACE_ID_IN}
 """
+_CLOCK_SKEW = 5 * MINUTE_NS
+_START = "fromUnixTimestamp64Nano({trace_start:Int64}, 'UTC')"
+# No record is written before the root of its trace starts. If it is dated earlier, it has still arrived later.
+_SINCE_START = f"""(toStartOfFiveMinutes(ts) >= toStartOfFiveMinutes({_START}) OR toStartOfFiveMinutes(ts) IN (
+    SELECT toStartOfFiveMinutes(minute) FROM log_arrivals
+    WHERE tenant = {{tenant:String}} AND stored >= {_START} - INTERVAL 2 HOUR AND arrived >= {_START}))"""
 
 
 class TraceLogsParameters(Parameters):
@@ -62,15 +66,16 @@ class TraceLogsAnswer(PageAnswer):
 
 
 async def trace_logs(context: RequestContext, parameters: TraceLogsParameters) -> TraceLogsAnswer:
-    """Return the records from five minutes around the spans. Without spans, search all stored records."""
+    """Return all stored records with the id of the trace, also if it has no spans."""
     reader = context.reader
     trace_id = await _complete_id(reader, parameters.trace_id)
     digest = hash_parameters(parameters.model_dump(include={"trace_id", "span", "q"}))
-    trace_range, has_copies = await _find_range(context, trace_id)
-    time_range, after, _ = read_page_cursor(parameters.cursor, digest, trace_range)
+    start, has_root, has_copies = await _find_start(reader, trace_id)
+    latest = reader.now + 2 * HOUR_NS  # records from further in the future are stored at their arrival
+    time_range, after, _ = read_page_cursor(parameters.cursor, digest, TimeRange(0, latest))
     where = await build_log_filter(reader, time_range, q=parameters.q, uses_index=False)
-    sql = f"{TRACE_ID_IN} AND {where.sql}"
-    values = where.parameters | {"trace_ids": bind_trace_ids([trace_id])}
+    sql = f"{TRACE_ID_IN} AND {where.sql}" + (f" AND {_SINCE_START}" if has_root and not has_copies else "")
+    values = where.parameters | {"trace_ids": bind_trace_ids([trace_id]), "trace_start": start}
     needs_spans = parameters.span or parameters.clocks == "corrected"
     tree = await _read_tree(reader, trace_id) if needs_spans else build_tree([])
     if parameters.span:
@@ -87,7 +92,8 @@ async def trace_logs(context: RequestContext, parameters: TraceLogsParameters) -
         for record, correction in zip(logs, corrections, strict=True):
             record.clock_correction_ns = correction
         logs.sort(key=lambda record: int(record.time) + record.clock_correction_ns)
-    meta = await log_meta(context, None if has_copies else time_range, truncated=len(tree.spans) >= MAX_SPANS)
+    needed = None if has_copies else TimeRange(start, max(start, latest))
+    meta = await log_meta(context, needed, truncated=len(tree.spans) >= MAX_SPANS)
     return TraceLogsAnswer(logs=logs, **continuation(page, time_range, digest), meta=meta)
 
 
@@ -103,20 +109,15 @@ async def _complete_id(reader: Reader, prefix: str) -> str:
         raise
 
 
-async def _find_range(context: RequestContext, trace_id: str) -> tuple[TimeRange, bool]:
-    """Return the time range of a trace's records, and whether they must also be read from its copy."""
-    rows = await context.reader.few_rows(_TIMES_SQL, {"trace_ids": bind_trace_ids([trace_id])})
-    retained_from = max(context.reader.complete_from("logs"), context.reader.spans_start)
-    copy = None
-    if not any(is_unexpired(row["start"], retained_from) for row in rows if not row["lacks_root"]):
-        copy = (await read_copies(context.reader, [trace_id])).get(trace_id)
-        rows += [copy._asdict()] if copy else []
-    latest = context.reader.now + 2 * HOUR_NS  # records from further in the future are stored at their arrival
-    if not rows:
-        return TimeRange(context.reader.kept_from("logs"), latest), False
-    start, end = min(row["start"] for row in rows), max(row["end"] for row in rows)
-    end = min(end, max(start, latest))
-    return TimeRange(max(0, start - TRACE_MARGIN), end + TRACE_MARGIN), copy is not None
+async def _find_start(reader: Reader, trace_id: str) -> tuple[int, bool, bool]:
+    """Return when a trace began, whether its root shows that, and whether its copy must be read too."""
+    rows = await reader.few_rows(_STARTS_SQL, {"trace_ids": bind_trace_ids([trace_id])})
+    root_starts = [row["start"] for row in rows if not row["lacks_root"]]
+    retained_from = max(reader.complete_from("logs"), reader.spans_start)
+    is_complete = any(is_unexpired(start, retained_from) for start in root_starts)
+    has_copies = not is_complete and bool(await read_copies(reader, [trace_id]))
+    start = min((max(0, row["start"] - _CLOCK_SKEW) for row in rows), default=reader.kept_from("logs"))
+    return start, bool(root_starts), has_copies
 
 
 async def _read_tree(reader: Reader, trace_id: str) -> SpanTree:

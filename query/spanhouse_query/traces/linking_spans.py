@@ -1,8 +1,8 @@
-"""Endpoint for the spans that link to a span. Links have no index, so it searches only the time around that span."""
+"""Endpoint for the spans that link to a span. Links have no index, so it reads all spans since that one."""
 
 from pydantic import BaseModel, Field
-from spanhouse_runtime.units import MINUTE_NS
-from spanhouse_storage.semantics.span_columns import IS_ERROR
+from spanhouse_runtime.units import HOUR_NS, MINUTE_NS
+from spanhouse_storage.semantics.span_columns import IS_ERROR, KEY_TIME
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Duration, Parameters, TraceIdPrefix
@@ -14,12 +14,16 @@ from spanhouse_query.traces.trace import locate_span
 
 # A consumer can begin to wait before the message is sent, and its clock can be behind.
 _LOOKBACK = 5 * MINUTE_NS
+# If its clock is further behind, it has still arrived later.
+_FROM = "fromUnixTimestamp64Nano({from:Int64}, 'UTC')"
+_ARRIVED_LATER = f"""tenant = {{tenant:String}} AND toStartOfMinute({KEY_TIME}) IN (
+    SELECT minute FROM arrivals WHERE tenant = {{tenant:String}} AND minute < {_FROM} AND arrived >= {_FROM})"""
 _SQL = f"""
 SELECT DISTINCT
     lower(hex(trace_id)) AS trace, lower(hex(span_id)) AS span, service, name, toBool({IS_ERROR}) AS error,
     toUnixTimestamp64Nano(ts) + clock_offset AS start
 FROM spans_v2
-WHERE {SPANS_IN_RANGE} AND has(links.span_id, unhex({{span:String}}))
+WHERE ({SPANS_IN_RANGE} OR {_ARRIVED_LATER}) AND has(links.span_id, unhex({{span:String}}))
     AND has(arrayZip(links.trace_id, links.span_id), (unhex({{trace:String}}), unhex({{span:String}})))
 ORDER BY start, trace, span
 LIMIT {{limit:UInt32}}
@@ -29,7 +33,7 @@ LIMIT {{limit:UInt32}}
 class LinkingParameters(Parameters):
     trace_id: TraceIdPrefix
     span: str = Field(pattern="^[0-9a-fA-F]{16}$", description="Id of the span to which the others link.")
-    within: Duration = Field("1h", validate_default=True, description="How long after its end to search.")
+    within: Duration | None = Field(None, description="How long after its end to search. By default, without a limit.")
     limit: int = Field(50, ge=1, le=10_000, description="Maximum number of spans.")
 
 
@@ -54,7 +58,10 @@ class LinkingSpans(BaseModel):
 async def linking_spans(context: RequestContext, parameters: LinkingParameters) -> LinkingSpans:
     extent = await locate_trace(context.reader, parameters.trace_id)
     target, *_ = await read_spans(context, extent, await locate_span(context, extent, parameters.span))
-    end = min(target.ts + target.duration + parameters.within, MAX_STORED_TIME)
+    # No span is dated more than an hour after its arrival.
+    end = max(target.ts + 1, context.reader.now + HOUR_NS)
+    if parameters.within is not None:
+        end = min(target.ts + target.duration + parameters.within, MAX_STORED_TIME)
     searched = TimeRange(max(0, target.ts - _LOOKBACK), end)
     rows = await context.reader.rows(
         _SQL, range_parameters(searched), trace=target.trace_id, span=target.span_id, limit=parameters.limit + 1

@@ -198,3 +198,14 @@ def test_cause_is_the_deepest_exception_below_failed_spans(service, tenant, is_p
     assert causes == {"web": origin if is_passed_on else None, "cart": origin, "bank": None}
     details = service.get(f"/api/v1/errors/{groups['cart']['id']}", SINCE, tenant=tenant)["group"]
     assert (details["cause"], details["summary"]) == (origin, "Aborted: closed")
+
+
+@pytest.mark.slow
+def test_cause_is_found_at_the_start_of_a_long_span(service, tenant):
+    job, call = failed_span(0, "JobFailed", "1 step failed", ""), failed_span(-120, "Timeout", "no answer", "")
+    job.start_time_unix_nano, call.trace_id, call.parent_span_id = call.start_time_unix_nano, job.trace_id, job.span_id
+    service.feed([request({"etl": [job], "bank": [call]})], tenant=tenant)
+
+    (group,) = service.get("/api/v1/errors", {**SINCE, "causes": "true"}, tenant=tenant)["groups"]
+
+    assert (group["type"], group["cause"]["type"]) == ("JobFailed", "Timeout")

@@ -98,6 +98,19 @@ def test_message_alone_is_an_exception(plain_groups):
     assert "blank" not in plain_groups
 
 
+@pytest.mark.slow
+def test_exception_of_a_long_span_does_not_also_count_when_it_is_logged(service, tenant):
+    job = failed_span(0, "CartError", "empty", "")
+    job.start_time_unix_nano = logged_at = START - 7200 * SECOND
+    service.feed([request({"web": [job]})], tenant=tenant)
+    records = [exception(kind, span=job, at=logged_at) for kind in ("CartError", "OSError")]
+    store_logs(service.store, logs_request({"web": records}), tenant=tenant)
+
+    answer = service.get("/api/v1/errors", {"from": logged_at, "to": logged_at + 60 * SECOND}, tenant=tenant)
+
+    assert [group["type"] for group in answer["groups"]] == ["OSError"]
+
+
 def test_exception_on_span_and_in_logs_counts_once_and_keeps_its_id(service, tenant):
     failed, other = failed_span(0, "shop.CartError", "empty", KEY_ERROR), span("GET /other", start=START)
     service.feed([request({"web": [failed, other]})], tenant=tenant)

@@ -20,12 +20,20 @@ def get(service):
     records = [
         record(at=START, span=failed, attributes=THROWN),
         record("nearly over quota", at=START, span=fine),
+        record(at=job.start_time_unix_nano, span=job, attributes={"exception.message": "first attempt"}),
         record(at=job.end_time_unix_nano, span=job, attributes={"exception.message": "gave up"}),
     ]
     store_logs(service.store, logs_request({"web": records}), tenant=TENANT)
     foreign = record(at=START, span=fine, attributes=THROWN)
     store_logs(service.store, logs_request({"web": [foreign]}), tenant=f"{TENANT}-other")
     return lambda path, **parameters: service.get(path, parameters, tenant=TENANT)
+
+
+@pytest.mark.parametrize("sort", ["recent", "duration"])
+def test_long_span_is_found_by_a_record_from_before_the_range(get, sort):
+    traces = get("/api/v1/traces", q='"first attempt"', sort=sort, **{"from": START - 660 * SECOND})["traces"]
+
+    assert [trace["root_operation"] for trace in traces] == ["job"]
 
 
 @pytest.mark.parametrize("sort", ["recent", "duration"])

@@ -127,6 +127,26 @@ def test_partly_expired_trace_has_each_span_once_and_gets_late_data(service, ten
 
 
 @pytest.mark.slow
+def test_copy_has_the_records_from_hours_after_the_spans(service, tenant, keep):
+    root = span("root", start=START)
+
+    def log(hours):
+        records = [record(f"after {hours} h", at=START + hours * HOUR, span=root)]
+        store_logs(service.store, logs_request({"web": records}), tenant=tenant)
+
+    service.feed([request({"web": [root]})], tenant=tenant)
+    log(1)
+    assert pin(service, tenant, root).status_code == 200
+    assert count_copies(service, tenant) == [1, 1]
+    log(2)
+    keep()
+    expire(service, tenant)
+
+    logs = service.get(f"/api/v1/traces/{root.trace_id.hex()}/logs", tenant=tenant)["logs"]
+    assert [log["body"] for log in logs] == ["after 1 h", "after 2 h"]
+
+
+@pytest.mark.slow
 def test_pin_extends_the_retention_and_lists_the_trace(service, tenant):
     root = span(start=START)
     assert pin(service, tenant, root).status_code == 404

@@ -15,6 +15,7 @@ CALL = span(parent=ROOT, kind=CLIENT, start=START + 100 * MILLISECOND, duration=
 CALLEE = span(parent=CALL, kind=SERVER, start=CALL.start_time_unix_nano - SKEW, duration=100 * MILLISECOND)
 QUERY = span(parent=CALLEE, start=CALLEE.start_time_unix_nano, duration=50 * MILLISECOND)
 LONG = span(start=START, duration=60 * MINUTE)
+LATER = ["afterwards", "much later"]
 UNSAMPLED = span(trace_id=bytes(8) + b"\x07" * 8)
 
 
@@ -27,7 +28,7 @@ def shop(service):
         record("begin", at=START, span=ROOT),
         record("call", at=CALL.start_time_unix_nano - 1, span=CALL),
         record("afterwards", at=START + 2 * MINUTE, span=ROOT, severity=ERROR),
-        record("much later", at=START + 10 * MINUTE, span=ROOT),
+        record("much later", at=START + 170 * MINUTE, span=ROOT),
         *(record(f"long {minute}", at=START + minute * MINUTE, span=LONG) for minute in (0, 30, 62)),
         *(record(f"unsampled {days}", at=START - days * 1440 * MINUTE, span=UNSAMPLED) for days in (0, 3)),
         record("no trace", at=START),
@@ -45,9 +46,9 @@ def shop(service):
 @pytest.mark.parametrize(
     ("trace_id", "parameters", "expected"),
     [
-        (ROOT.trace_id.hex(), {}, ["query", "no span", "reply", "begin", "call", "afterwards"]),
+        (ROOT.trace_id.hex(), {}, ["query", "no span", "reply", "begin", "call", *LATER]),
         (ROOT.trace_id.hex()[:12], {"q": "severity = error"}, ["afterwards"]),
-        (ROOT.trace_id.hex(), {"clocks": "corrected"}, ["begin", "call", "query", "no span", "reply", "afterwards"]),
+        (ROOT.trace_id.hex(), {"clocks": "corrected"}, ["begin", "call", "query", "no span", "reply", *LATER]),
         (ROOT.trace_id.hex(), {"span": CALL.span_id.hex(), "clocks": "corrected"}, ["call", "query", "reply"]),
         (ROOT.trace_id.hex(), {"span": QUERY.span_id.hex().upper()}, ["query"]),
         (LONG.trace_id.hex(), {}, ["long 0", "long 30", "long 62"]),
@@ -67,6 +68,19 @@ def test_records_have_the_correction_of_their_spans(service, shop):
     logs = service.get(f"{path}/logs", {"clocks": "corrected"}, tenant=shop)["logs"]
     assert {(log["service"], log["clock_correction_ns"]) for log in logs} == {("web", 0), ("cart", SKEW)}
     assert correction["offset_ns"] == SKEW
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("parent", [b"", b"running!"], ids=["clock behind", "root still running"])
+def test_records_from_days_before_the_spans_are_found(service, tenant, parent):
+    step = span(parent=parent, start=START)
+    service.feed([request({"web": [step]})], tenant=tenant)
+    records = logs_request({"web": [record("early", at=START - 2880 * MINUTE, span=step)]})
+    store_logs(service.store, records, tenant=tenant, received_at=START - 2880 * MINUTE if parent else START)
+
+    answer = service.get(f"/api/v1/traces/{step.trace_id.hex()}/logs", tenant=tenant)
+
+    assert [log["body"] for log in answer["logs"]] == ["early"]
 
 
 def test_pages_continue(service, shop):

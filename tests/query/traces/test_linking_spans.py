@@ -27,7 +27,7 @@ def names(answer):
 
 
 def test_linking_spans_are_listed_with_the_searched_time(service, tenant, producer):
-    delays = {"late": 2 * HOUR_NS, "prompt": MINUTE_NS, "waiting": -MINUTE_NS}
+    delays = {"late": 30 * HOUR_NS, "prompt": MINUTE_NS, "waiting": -MINUTE_NS, "clock behind": -3 * HOUR_NS}
     consumers = [consumer(name, producer, delay) for name, delay in delays.items()]
     unrelated = span(start=producer.start_time_unix_nano)
     unrelated.links.add(trace_id=producer.trace_id, span_id=b"1" * 8)
@@ -36,23 +36,26 @@ def test_linking_spans_are_listed_with_the_searched_time(service, tenant, produc
 
     answer = search(service, tenant, producer)
     limited = search(service, tenant, producer, limit=1)
+    within_hour = search(service, tenant, producer, within="1h")
 
-    assert (names(answer), answer["meta"]["truncated"]) == (["waiting", "prompt"], False)
-    assert answer["meta"]["effective"] == {
+    assert (names(answer), answer["meta"]["truncated"]) == (["clock behind", "waiting", "prompt", "late"], False)
+    assert (names(limited), limited["meta"]["truncated"]) == (["clock behind"], True)
+    assert names(within_hour) == ["clock behind", "waiting", "prompt"]
+    assert within_hour["meta"]["effective"] == {
         "from": str(producer.start_time_unix_nano - 5 * MINUTE_NS),
         "to": str(producer.end_time_unix_nano + HOUR_NS),
     }
-    assert (names(limited), limited["meta"]["truncated"]) == (["waiting"], True)
-    assert names(search(service, tenant, producer, within="24h")) == ["waiting", "prompt", "late"]
     assert search(service, tenant, producer, span="ab" * 8)["status"] == 404
 
 
 @pytest.mark.slow
 def test_spans_of_other_times_are_not_read(service, tenant, producer):
-    others = [consumer("other", producer, hours * HOUR_NS) for hours in (-3, 3, 24) for _ in range(40_000)]
-    service.feed([request({"web": [producer], "mail": [consumer("prompt", producer, 0), *others]})], tenant=tenant)
+    for hours in (-3, 3, 24):
+        others = [consumer("other", producer, hours * HOUR_NS) for _ in range(40_000)]
+        service.feed([request({"mail": others})], tenant=tenant, received_at=others[0].end_time_unix_nano)
+    service.feed([request({"web": [producer], "mail": [consumer("prompt", producer, 0)]})], tenant=tenant)
 
-    answer = search(service, tenant, producer)
+    answer = search(service, tenant, producer, within="1h")
 
     assert names(answer) == ["prompt"]
-    assert answer["meta"]["rows_read"] < len(others) / 2
+    assert answer["meta"]["rows_read"] < 60_000

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from spanhouse_query.filters.ast import Attribute, Field
 from spanhouse_query.filters.comparisons import EVENT_OFFSETS, FROM_TRACES, TRACE_FIELDS
-from spanhouse_query.filters.exception_events import FROM_EXCEPTION_EVENTS, has_exception_events, is_exception_attribute
+from spanhouse_query.filters.exception_events import find_exception_events, is_exception_attribute
 from spanhouse_query.filters.values import Bindings, value_of
 from spanhouse_query.store_access.reader import WITHIN_SHARD, Reader
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange
@@ -22,8 +22,8 @@ class SpanValues:
         self._joins: list[str] = []
 
     async def expressions(self, reader: Reader, time_range: TimeRange, names: Sequence[Field | Attribute]) -> list[str]:
-        reads_logs = any(map(is_exception_attribute, names)) and await has_exception_events(reader, time_range)
-        return [self._expression(name, reads_logs=reads_logs) for name in names]
+        events = await find_exception_events(reader, time_range) if any(map(is_exception_attribute, names)) else None
+        return [self._expression(name, events) for name in names]
 
     def source(self, condition: str) -> str:
         """Return the text after FROM for the spans that satisfy a condition. More conditions can follow with AND."""
@@ -33,7 +33,7 @@ class SpanValues:
         condition = condition.replace(WITHIN_SHARD, "")
         return f"(SELECT * FROM spans_v2 WHERE {condition}) AS selected {' '.join(self._joins)} WHERE true"
 
-    def _expression(self, name: Field | Attribute, *, reads_logs: bool) -> str:
+    def _expression(self, name: Field | Attribute, events: str | None) -> str:
         match name:
             case Field(field) if field in TRACE_FIELDS:
                 letter = "i" if field == "trace_duration" else "s"
@@ -43,10 +43,10 @@ class SpanValues:
                 return f"concat('i', {children})"
             case Field("event_offset"):
                 return f"if(empty(events.time), '', concat('i', {EVENT_OFFSETS}[1]))"
-            case Attribute(_, key) if reads_logs and is_exception_attribute(name):
+            case Attribute(_, key) if events and is_exception_attribute(name):
                 in_span = value_of(name, self._bind)
                 in_record = value_of(Attribute("log", key), self._bind)
-                first = self._join(f"argMinIf({in_record}, ts, {in_record} != '')", FROM_EXCEPTION_EVENTS, "span_id")
+                first = self._join(f"argMinIf({in_record}, ts, {in_record} != '')", events, "span_id")
                 return f"if({in_span} != '', {in_span}, {first})"
         return value_of(name, self._bind)
 

@@ -11,23 +11,17 @@ import type { Span } from "./trace";
 /** The spans that link to a span. Few spans other than producers have any, so for these the user starts the search. */
 export function LinkingSpans({ traceId, span }: { traceId: string; span: Span }) {
   const [isOpen, setOpen] = useState(span.kind === "producer");
-  const [within, setWithin] = useState("1h");
   const path = isOpen ? `/api/v1/traces/${traceId}/linking-spans` : "";
-  const query = useQuery<Answer>(path, { span: span.id, within }, { refetchOnUpdate: false });
-  const searchLonger = within === "1h" ? () => setWithin("24h") : undefined;
+  const query = useQuery<Answer>(path, { span: span.id }, { refetchOnUpdate: false });
   return (
     <details open={isOpen} onToggle={(event) => setOpen(event.currentTarget.open)}>
       <summary>Linked from</summary>
-      {isOpen && (
-        <QueryContent query={query}>{(answer) => <Results {...answer} searchLonger={searchLonger} />}</QueryContent>
-      )}
+      {isOpen && <QueryContent query={query}>{(answer) => <Results {...answer} />}</QueryContent>}
     </details>
   );
 }
 
-function Results({ spans, meta, searchLonger }: Answer & { searchLonger: (() => void) | undefined }) {
-  const { from, to } = meta.effective!;
-  const endsInPast = Number(to) / 1e6 < Date.now();
+function Results({ spans, meta }: Answer) {
   return (
     <>
       {spans.map(({ trace_id, span_id, service, name, start, error }) => (
@@ -38,16 +32,8 @@ function Results({ spans, meta, searchLonger }: Answer & { searchLonger: (() => 
           <span class="quiet">{formatTime(start)}</span> {error && <span class="bad">error</span>}
         </div>
       ))}
-      <p class="quiet">
-        {spans.length === 0 && "No spans found. "}
-        {meta.truncated && `These are the first ${spans.length}. `}
-        Searched from {formatTime(from)} to {endsInPast ? formatTime(to) : "now"}.{" "}
-        {endsInPast && searchLonger && (
-          <button type="button" onClick={searchLonger}>
-            Search 24 hours
-          </button>
-        )}
-      </p>
+      {spans.length === 0 && <p class="quiet">No spans found.</p>}
+      {meta.truncated && <p class="quiet">These are the first {spans.length}.</p>}
     </>
   );
 }
