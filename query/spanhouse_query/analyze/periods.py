@@ -130,8 +130,8 @@ class Analysis:
     async def _find_spans_of_traces(self, time_range: TimeRange, names: Sequence[Name | None]) -> str:
         if not (owners := {name.owner for name in names if name and name.owner}):
             return "false"
-        others = LOGGED_TRACES if self.subject is LOG else ""
-        return await find_reach(self.reader, time_range, only_roots=owners == {"root"}, others=others)
+        traces = LOGGED_TRACES if self.subject is LOG else ""
+        return await find_reach(self.reader, time_range, only_roots=owners == {"root"}, traces=traces)
 
     async def _has_durations(self, name: Name, time_range: TimeRange) -> bool:
         where, build = await self.select(time_range), await self.build_statements(time_range, name)

@@ -8,9 +8,8 @@ from spanhouse_runtime.units import MINUTE_NS
 from spanhouse_storage.semantics.span_columns import IS_ERROR, START_NS
 
 from spanhouse_query.errors.exceptions import GROUP_ID, read_groups
-from spanhouse_query.filters.related_spans import SPANS_DURING_RANGE
 from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.store_access.time_range import TimeRange, range_parameters
+from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
 from spanhouse_query.traces.exception_names import STACK_START, name_exception
 from spanhouse_query.traces.extent import TRACE_ID_IN, bind_trace_ids
 
@@ -28,10 +27,9 @@ WHERE {TRACE_ID_IN}
 ORDER BY ts
 """
 _FAILED_SPANS_SQL = f"""
-SELECT hex(concat(trace_id, span_id)) AS span, hex(concat(trace_id, parent_span_id)) AS parent,
-    {START_NS} AS start, toUnixTimestamp64Nano(ts) AS counted
+SELECT hex(concat(trace_id, span_id)) AS span, hex(concat(trace_id, parent_span_id)) AS parent, {START_NS} AS start
 FROM spans_v2
-PREWHERE {SPANS_DURING_RANGE} AND {TRACE_ID_IN}
+PREWHERE {SPANS_IN_RANGE} AND {TRACE_ID_IN}
 WHERE {IS_ERROR} OR has(events.name, 'exception')
 """
 
@@ -56,14 +54,11 @@ async def find_causes(context: RequestContext, rows: Sequence[dict[str, Any]]) -
     period = TimeRange(max(0, min(times) - _MARGIN), max(times) + _MARGIN)
     failed = await context.reader.rows(_FAILED_SPANS_SQL, range_parameters(period), trace_ids=trace_ids)
     # A span that has run for an hour can have failed because of a call in its first minute.
-    lives = TimeRange(
-        min([period.start, *(int(row["start"]) for row in failed)]),
-        max([period.end, *(int(row["counted"]) + 1 for row in failed)]),
-    )
-    if lives != period:
-        failed = await context.reader.rows(_FAILED_SPANS_SQL, range_parameters(lives), trace_ids=trace_ids)
+    if (start := min((int(row["start"]) for row in failed), default=period.start)) < period.start:
+        period = TimeRange(start, period.end)
+        failed = await context.reader.rows(_FAILED_SPANS_SQL, range_parameters(period), trace_ids=trace_ids)
     parents = {row["span"]: row["parent"] for row in failed}
-    exceptions = await read_groups(context, _EXCEPTIONS_SQL, lives, trace_ids=trace_ids)
+    exceptions = await read_groups(context, _EXCEPTIONS_SQL, period, trace_ids=trace_ids)
 
     deepest: dict[str, tuple[int, str]] = {}
     for exception in exceptions:

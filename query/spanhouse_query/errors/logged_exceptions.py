@@ -3,7 +3,7 @@
 from spanhouse_query.filters import LOG
 from spanhouse_query.filters.exception_events import HAS_EXCEPTION
 from spanhouse_query.filters.log_filter import LOGS_IN_RANGE, build_log_filter
-from spanhouse_query.filters.related_spans import SPANS_DURING_RANGE
+from spanhouse_query.filters.trace_reach import SPANS_DURING_RANGE
 from spanhouse_query.store_access.ownership import LOG_IN_ENVIRONMENT
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import TimeRange

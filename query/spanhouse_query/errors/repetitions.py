@@ -10,8 +10,9 @@ from spanhouse_storage.semantics.span_columns import START_NS
 
 from spanhouse_query.errors.logged_exceptions import IS_LOGGED_EXCEPTION
 from spanhouse_query.filters.log_filter import LOGS_IN_RANGE
-from spanhouse_query.filters.related_spans import SPANS_DURING_RANGE, marked_ancestors, span_parents
+from spanhouse_query.filters.related_spans import marked_ancestors, span_parents
 from spanhouse_query.filters.span_filter import SpanFilter
+from spanhouse_query.filters.trace_reach import SPANS_DURING_RANGE
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import TimeRange, range_parameters
 

@@ -85,7 +85,7 @@ async def _traces_condition(reader: Reader, time_range: TimeRange, text: str) ->
     with filter_errors_of("traces"):
         node = report_readings(reader, read_traces(text), "traces")
         spans = await node_condition(reader, node, text, prefix="t", span_range=time_range)
-    reach = await find_reach(reader, time_range, others=LOGGED_TRACES)
+    reach = await find_reach(reader, time_range, traces=LOGGED_TRACES)
     sql = in_trace(spans.sql).replace(SPANS_NEAR_RANGE, reach).replace(SPANS_IN_RANGE, reach)
     # The spans have their own range, which stays the same while a search reads the records in windows.
     sql = sql.replace("{from:", "{spans_from:").replace("{to:", "{spans_to:")

@@ -1,19 +1,13 @@
 """SQL conditions on a span that depend on other spans of its trace, such as its parent."""
 
-from spanhouse_storage.semantics.span_columns import KEY_TIME, LONG_DURATIONS, START_NS
+from spanhouse_storage.semantics.span_columns import START_NS
 
 from spanhouse_query.filters.ast import Relative
-from spanhouse_query.filters.trace_reach import SPANS_NEAR_RANGE
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE
 
 _MAX_GENERATIONS = 250
 _MAX_PASSED = 100  # parents can form a cycle
 _HAS_PARENT = "parent_span_id != toFixedString('', 8)"
-_TO = "fromUnixTimestamp64Nano({to:Int64}, 'UTC')"
-SPANS_DURING_RANGE = f"""({SPANS_NEAR_RANGE} OR tenant = {{tenant:String}} AND duration >= {LONG_DURATIONS.start}
-    AND toStartOfMinute({KEY_TIME}) IN (
-        SELECT minute FROM long_spans WHERE tenant = {{tenant:String}} AND minute >= {_TO} AND start_minute < {_TO}))"""
-"""SQL condition for all spans that were running in a time range, and others. A long span counts at its end."""
 
 
 def spans_with(condition: str, columns: str, spans: str = SPANS_IN_RANGE) -> str:
