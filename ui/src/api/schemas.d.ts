@@ -935,7 +935,7 @@ export type Consumer = {
     latency_ns: Latency;
     /** Time from the end of sending to the start of receiving. */
     wait_ns: Latency;
-    /** Set if the consumer is behind: p95 of the wait time in the last five minutes of the range, from 30 s on. It is `edge_lookback` if the wait time grew beyond that, because it cannot be measured then. */
+    /** Set if the consumer is behind: p95 of the wait time in the last five minutes of the range, from 30 s on. */
     behind_ns: number | null;
     /** The last minute in which it received a message, nanoseconds since 1970. */
     last_seen: string;
