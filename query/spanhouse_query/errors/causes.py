@@ -5,7 +5,7 @@ from typing import Any
 
 from pydantic import BaseModel
 from spanhouse_runtime.units import MINUTE_NS
-from spanhouse_storage.semantics.span_columns import IS_ERROR
+from spanhouse_storage.semantics.span_columns import IS_ERROR, START_NS
 
 from spanhouse_query.errors.exceptions import GROUP_ID, read_groups
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -27,7 +27,7 @@ WHERE {TRACE_ID_IN}
 ORDER BY ts
 """
 _FAILED_SPANS_SQL = f"""
-SELECT hex(concat(trace_id, span_id)) AS span, hex(concat(trace_id, parent_span_id)) AS parent
+SELECT hex(concat(trace_id, span_id)) AS span, hex(concat(trace_id, parent_span_id)) AS parent, {START_NS} AS start
 FROM spans_v2
 PREWHERE {SPANS_IN_RANGE} AND {TRACE_ID_IN}
 WHERE {IS_ERROR} OR has(events.name, 'exception')
@@ -53,6 +53,10 @@ async def find_causes(context: RequestContext, rows: Sequence[dict[str, Any]]) -
     times = [int(row["last_seen"]) for row in rows if row["traces"]]
     period = TimeRange(max(0, min(times) - _MARGIN), max(times) + _MARGIN)
     failed = await context.reader.rows(_FAILED_SPANS_SQL, range_parameters(period), trace_ids=trace_ids)
+    # A span that has run for an hour can have failed because of a call in its first minute.
+    if (start := min((int(row["start"]) for row in failed), default=period.start)) < period.start:
+        period = TimeRange(start, period.end)
+        failed = await context.reader.rows(_FAILED_SPANS_SQL, range_parameters(period), trace_ids=trace_ids)
     parents = {row["span"]: row["parent"] for row in failed}
     exceptions = await read_groups(context, _EXCEPTIONS_SQL, period, trace_ids=trace_ids)
 
