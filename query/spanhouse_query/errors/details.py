@@ -1,5 +1,7 @@
 """Endpoints that show one group of exceptions, and resolve, mute or reopen it."""
 
+import json
+import re
 from functools import partial
 from typing import Any, Literal
 
@@ -14,7 +16,7 @@ from spanhouse_query.errors.groups import DEFAULT_POINTS, GROUP_COLUMNS, ErrorGr
 from spanhouse_query.errors.states import ErrorState, StoredState, describe_state, read_states, store_state
 from spanhouse_query.filters import LOG
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
-from spanhouse_query.http_api.parameters import EnvironmentParameter, Parameters, RangeParameters, align_to_step
+from spanhouse_query.http_api.parameters import EnvironmentParameter, Instant, Parameters, RangeParameters, align_to_step
 from spanhouse_query.http_api.problems import not_found
 from spanhouse_query.store_access.reader import Meta
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
@@ -24,6 +26,7 @@ from spanhouse_query.traces.resources import read_resources
 # Groups without a message are read too, because they may get this id with the message of their caller.
 ERROR_SQL = f"""
 SELECT{GROUP_COLUMNS},
+    min(has_message) AS is_own_message,
     argMax([stack, source, toString(resource_id)], ts) AS latest
 FROM (%s
 )
@@ -40,10 +43,16 @@ GROUP BY trace_id
 ORDER BY max(ts) DESC, id
 LIMIT 5
 """
+_MAX_TEXTS = 3
+_quote = partial(json.dumps, ensure_ascii=False)
 
 
 class ErrorIdParameters(Parameters):
     id: str = Field(pattern="^[0-9a-f]{1,16}$", description="Id of the group, as in /api/v1/errors.")
+
+
+class ResolveParameters(ErrorIdParameters):
+    at: Instant | None = Field(None, description="The time of an earlier resolution that is to be restored.")
 
 
 class ErrorParameters(RangeParameters, ErrorIdParameters):
@@ -56,6 +65,7 @@ class ErrorAnswer(BaseModel):
     """A group of exceptions. If it has none in the range, its `count` is 0, and the rest is from its last hour."""
 
     group: ErrorGroup
+    q: str = Field(description="Filter for its spans. If `sources` has logs, it also finds its records.")
     stacktrace: str = Field(description="Stack trace of the latest exception.")
     resource: dict[str, str] = Field(description="Attributes of the sender of that stack trace.")
     kept_traces: list[str] = Field(description="Ids of the latest examples that stay for `retention_important`.")
@@ -75,11 +85,36 @@ async def error_group(context: RequestContext, parameters: ErrorParameters) -> E
     senders = await read_resources(context, [int(resource_id)], LOG.resources if source == "logs" else "resources")
     resource = dict(senders[int(resource_id)].attributes.pairs)
     meta = await context.reader.meta(kept_from=context.spans_missing_before(parameters.range.start))
-    return ErrorAnswer(group=group, stacktrace=stacktrace, resource=resource, kept_traces=kept, step_ns=step, meta=meta)
+    return ErrorAnswer(
+        group=group,
+        q=_build_filter(row),
+        stacktrace=stacktrace,
+        resource=resource,
+        kept_traces=kept,
+        step_ns=step,
+        meta=meta,
+    )
 
 
-async def resolve_error(documents: Documents, context: RequestContext, parameters: ErrorIdParameters) -> ErrorState:
-    return await _change(documents, context, parameters.id, "resolved")
+def _build_filter(row: dict[str, Any]) -> str:
+    """Return a filter with the type, the constant parts of the message, and the innermost function of a group.
+
+    For a record with `shop.CartError: no cart ? for ?` in `pay`, it is `service = "web" and "CartError" and "no cart"
+    and "for" and "pay"`. Only plain text finds it, because its type and message may be part of its body.
+    """
+    message = row["message"].partition("\n")[0] if row["is_own_message"] else ""
+    parts = [part.strip() for part in message.split("?") if re.search(r"\w", part)]
+    texts = [*parts[:_MAX_TEXTS], *(frame.split()[-1] for frame in row["frames"][:1])]
+    conditions = [f"service = {_quote(row['service'])}"]
+    if "logs" in row["sources"]:
+        texts.insert(0, row["type"].rpartition(".")[2])  # Python's log handler leaves out the module
+    else:
+        conditions.append(f'event."exception.type" = {_quote(row["type"])}' if row["type"] else '"exception"')
+    return " and ".join([*conditions, *(_quote(text) for text in texts if text)])
+
+
+async def resolve_error(documents: Documents, context: RequestContext, parameters: ResolveParameters) -> ErrorState:
+    return await _change(documents, context, parameters.id, "resolved", parameters.at)
 
 
 async def mute_error(documents: Documents, context: RequestContext, parameters: ErrorIdParameters) -> ErrorState:
@@ -92,19 +127,19 @@ async def reopen_error(documents: Documents, context: RequestContext, parameters
 
 
 async def _change(
-    documents: Documents, context: RequestContext, group: str, name: Literal["resolved", "muted"]
+    documents: Documents, context: RequestContext, group: str, name: Literal["resolved", "muted"], at: int | None = None
 ) -> ErrorState:
     row = await _read_last_hour(context, group)
     state = StoredState(
         state=name,
         # With a fast clock, a service has already sent exceptions of the future. These are no regression.
-        changed=max(context.reader.now, int(row["last_seen"])),
-        changed_by=context.identity.name if context.identity.is_known else "",
+        changed=at or max(context.reader.now, int(row["last_seen"])),
+        changed_by=context.identity.name if context.identity.is_known and not at else "",
         service=row["service"],
         type=row["type"],
     )
     await store_state(documents, context.reader, group, state)
-    return describe_state(state, 0)
+    return describe_state(state, int(row["last_seen"]))
 
 
 async def _read_group(

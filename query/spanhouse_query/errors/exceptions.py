@@ -5,10 +5,14 @@ from typing import Any
 
 from spanhouse_query.errors.logged_exceptions import STACK_PATTERNS, has_logged_exceptions, logged_exceptions_sql
 from spanhouse_query.errors.repetitions import FRAME_PATTERNS, build_is_record_repeated, build_is_repeated
+from spanhouse_query.filters import LOG, FilterError, parse_search
+from spanhouse_query.filters.compile import Condition
+from spanhouse_query.filters.condition import node_condition
+from spanhouse_query.filters.exception_events import has_exception_event
 from spanhouse_query.filters.related_spans import spans_with
 from spanhouse_query.filters.span_filter import SpanFilter, build_span_filter
 from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.store_access.reader import WITHIN_SHARD
+from spanhouse_query.store_access.reader import WITHIN_SHARD, Reader
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange
 
 MAX_MESSAGE_LENGTH = 1024
@@ -65,7 +69,8 @@ def exceptions_sql(where: SpanFilter, *, is_repeated: str, logged: str | None, w
         event.attributes['exception.type'] AS type,
         if(event.attributes['exception.message'] = '', status_text, event.attributes['exception.message']) AS full_text,
         event.attributes['exception.stacktrace'] AS stack,
-        emptyArrayString() AS plain_frames, name, 'spans' AS source, {is_repeated} AS is_repeated
+        emptyArrayString() AS plain_frames, name, 'spans' AS source, {is_repeated} AS is_repeated,
+        event.attributes['exception.message'] != '' AS has_message
     FROM ({spans})
     ARRAY JOIN arrayFilter(e -> e.name = 'exception', events) AS event"""
     if logged:
@@ -94,7 +99,7 @@ async def read_groups(
 ) -> list[dict[str, Any]]:
     """Query groups of exceptions. If one has no message, repeat this with the status messages of calling spans.
 
-    q: filter on spans, which also selects the log records of these spans.
+    q: filter on spans, which also selects log records, see `_select_records`.
     compared_frames: see `build_is_repeated`. Without it, `is_repeated` is never set, so do not count.
     """
     where = await build_span_filter(context.reader, time_range, service=service, environment=environment, q=q)
@@ -102,15 +107,27 @@ async def read_groups(
     is_repeated = "0" if compared_frames is None else await build_is_repeated(context.reader, where, compared_frames)
     logged = None
     if await has_logged_exceptions(context.reader, time_range, service):
-        spans = spans_with(where.sql, "trace_id, span_id") if q and q.strip() else None
-        records = logged_exceptions_sql(of_service=service is not None, of_environment=bool(environment), spans=spans)
+        own = await _select_records(context.reader, where, q) if q and q.strip() else Condition("", {})
+        records = logged_exceptions_sql(of_service=service is not None, of_environment=bool(environment), where=own.sql)
         repeats = "0"
         if compared_frames is not None:
             repeats = await build_is_record_repeated(context.reader, time_range, service, records, compared_frames)
-        logged = f"SELECT *, '' AS name, 'logs' AS source, {repeats} AS is_repeated FROM ({records})"
-        parameters |= STACK_PATTERNS
+        logged = f"SELECT *, '' AS name, 'logs' AS source, {repeats} AS is_repeated, 1 AS has_message FROM ({records})"
+        parameters |= STACK_PATTERNS | own.parameters
     build = partial(exceptions_sql, where, is_repeated=is_repeated, logged=logged)
     rows = await context.reader.rows(statement % build(), parameters)
     if all(row["message"] for row in rows):
         return rows
     return await context.reader.rows(statement % build(with_callers=True), parameters)
+
+
+async def _select_records(reader: Reader, spans: SpanFilter, q: str) -> Condition:
+    """Return the condition for records whose span matches a filter, or that have no stored span and match it."""
+    ids = "trace_id, span_id"
+    has_matching_span = f"({ids}) IN ({spans_with(spans.sql, ids)})"
+    try:
+        record = await node_condition(reader, parse_search(q, LOG), q, LOG, prefix="record")
+    except FilterError:  # it is about something that only spans have
+        return Condition(has_matching_span, {})
+    lacks_span = f"({ids}) NOT IN ({spans_with(has_exception_event('1'), ids)})"
+    return Condition(f"{has_matching_span} OR ({lacks_span} AND ({record.sql}))", record.parameters)

@@ -53,7 +53,7 @@ LIMIT {_MAX_GROUPS} BY hour
 
 
 class FirstErrorsParameters(Parameters):
-    q: str | None = Field(None, description="Only exceptions of spans that match this filter, and of their logs.")
+    q: str | None = Field(None, description="Filter on spans. It also applies to log records without a span.")
     ids: list[str] = Field(
         [], max_length=500, description="Only these groups, which is faster. Repeat the parameter for each."
     )

@@ -26,7 +26,7 @@ _SUMMARY_LENGTH = 120
 class ErrorsParameters(RangeParameters):
     service: str | None = Field(None, description="Only exceptions of this service.")
     environment: EnvironmentParameter = None
-    q: str | None = Field(None, description="Only exceptions of spans that match this filter, and of their logs.")
+    q: str | None = Field(None, description="Filter on spans. It also applies to log records without a span.")
     state: StateName | None = Field(None, description="Only groups in this state. A regression is open.")
     step: Duration | None = Field(
         None, examples=["1m"], description="Length of a step of `counts`. The default makes at most 60 steps."

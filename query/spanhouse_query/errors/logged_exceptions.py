@@ -61,18 +61,18 @@ async def has_logged_exceptions(reader: Reader, time_range: TimeRange, service: 
     return bool(await reader.rows(sql, where.parameters))
 
 
-def logged_exceptions_sql(*, of_service: bool, of_environment: bool = False, spans: str | None = None) -> str:
+def logged_exceptions_sql(*, of_service: bool, of_environment: bool = False, where: str | None = None) -> str:
     """Build the SQL subquery for the exceptions in a time range, with their `type`, `full_text` and `stack`.
 
     `plain_frames` has the frames of Go and Ruby, unless a type or message was sent: groups of such records and of spans
     have stored states under ids without these frames.
 
     It needs STACK_PATTERNS as parameters. of_service, of_environment: whether to read only {service} or {environment}.
-    spans: subquery for the ids of the only spans whose records are read.
+    where: SQL condition for the only records that are read.
     """
     service = " AND service = {service:String}" if of_service else ""
     environment = f" AND {LOG_IN_ENVIRONMENT}" if of_environment else ""
-    of_spans = f" AND (trace_id, span_id) IN ({spans})" if spans else ""
+    selected = f" AND ({where})" if where else ""
     return f"""
     SELECT
         service, ts, trace_id, span_id, resource_id,
@@ -110,7 +110,7 @@ def logged_exceptions_sql(*, of_service: bool, of_environment: bool = False, spa
                 if(length(parts) > 1, parts[-1], '') AS traceback,
                 replaceRegexpOne(parts[1], {{frames:String}}, '') AS head
             FROM logs
-            WHERE {LOGS_IN_RANGE}{service}{environment} AND {IS_LOGGED_EXCEPTION}{of_spans}
+            WHERE {LOGS_IN_RANGE}{service}{environment} AND {IS_LOGGED_EXCEPTION}{selected}
         )
     )
     WHERE (type != '' OR sent_text != '' OR sent_stack != '' OR notEmpty(plain_frames))

@@ -61,6 +61,19 @@ def test_state_selects_groups_before_the_limit(errors, service, tenant):
     assert errors.get("", state="open", limit=1)["total"] == 2
 
 
+def test_resolution_at_its_earlier_time_restores_a_regression(errors):
+    errors.change("A", "resolve")
+    errors.record("A", start=current_time())
+    regression = errors.get(f"/{errors.ids['A']}")["group"]
+    errors.change("A", "resolve")
+    assert errors.states()["A"] == "resolved"
+
+    errors.change("A", f"resolve?at={regression['changed']}")
+
+    assert errors.states()["A"] == "regression"
+    assert errors.get(f"/{errors.ids['A']}")["group"]["changed"] == regression["changed"]
+
+
 def test_resolved_error_regresses_only_with_a_later_span(errors):
     for kind, action in [("A", "resolve"), ("B", "resolve"), ("C", "mute")]:
         errors.change(kind, action)
