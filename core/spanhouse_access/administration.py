@@ -7,12 +7,13 @@ from spanhouse_access.audit.verification import Verification, verify
 from spanhouse_access.directory import Directory
 from spanhouse_access.errors import Conflict, Forbidden, InvalidValue, NotFound
 from spanhouse_access.identity import Identity
-from spanhouse_access.roles import Action, Grants, grants_of_groups
+from spanhouse_access.roles import Action, Grants, Role, grants_of_groups
 from spanhouse_access.tokens import NEVER, Kind, Token
 from spanhouse_access.users import User, check_name, normalize_name
 
 _INVITATION_LIFETIME = 86_400_000
 _SESSIONS: tuple[Kind, ...] = ("session", "provider_session")
+_USER_METHODS = ("password", "proxy", "certificate")
 # The clocks of the store and of this process may differ.
 _RETENTION_MARGIN = 3_600_000
 
@@ -59,6 +60,7 @@ class Administration:
     async def set_roles(self, name: str, grants: Grants) -> None:
         user = await self._find_user("set_roles", name)
         self._require("set_roles", name, grants)
+        await self._keep_an_admin(user, grants)
         await self._record("set_roles", user.name, grants, previous=user.grants)
         await self._directory.users.change(user, grants=grants)
         self._directory.cache.clear()
@@ -66,6 +68,7 @@ class Administration:
     async def set_disabled(self, name: str, *, is_disabled: bool) -> None:
         action = "disable_user" if is_disabled else "enable_user"
         user = await self._find_user(action, name)
+        await self._keep_an_admin(user, Grants() if is_disabled else user.grants)
         await self._record(action, user.name, user.grants)
         await self._directory.users.change(user, state="disabled" if is_disabled else "active")
         await self._revoke(
@@ -74,6 +77,7 @@ class Administration:
 
     async def delete_user(self, name: str) -> None:
         user = await self._find_user("delete_user", name)
+        await self._keep_an_admin(user, Grants())
         await self._record("delete_user", user.name, user.grants)
         await self._directory.users.change(user, state="deleted", grants=Grants(), password_hash="")
         self._directory.cache.clear()
@@ -138,6 +142,19 @@ class Administration:
             raise NotFound(f"there is no user {name!r:.80}")
         self._require(action, user.name, user.grants)
         return user
+
+    async def _keep_an_admin(self, user: User, remaining: Grants) -> None:
+        """Refuse that admins give up a tenant that no other user manages. An admin who changes others remains."""
+        if self._admin.name != user.name or self._admin.method not in _USER_METHODS:
+            return
+        others = [other for other in await self._directory.users.all() if other.name != user.name]
+        can_sign_in = [other for other in others if other.password_hash or self._admin.method != "password"]
+        successors = [remaining, *(other.grants for other in can_sign_in if other.state == "active")]
+        for grant in user.grants.items:
+            if grant.role is Role.ADMIN and not any(
+                own.allow(Action.MANAGE_ACCESS, grant.tenant) for own in successors
+            ):
+                raise Conflict(f"{user.name} is the only user with the role {grant}: give it to another user first")
 
     def _require(self, action: str, name: str, grants: Grants) -> None:
         if not self._admin.grants.may_manage(grants):

@@ -271,3 +271,25 @@ async def test_request_with_one_token_is_no_use_of_another(start, clock):
 
     last_uses = {token.name: token.last_used for token in await process.owner.tokens()}
     assert last_uses == {"idle": first_use, "active": clock.now}
+
+
+@pytest.mark.slow
+async def test_only_admin_cannot_give_up_the_role(start):
+    process = start()
+    await process.add_signed_in_user("ada", "admin@mill")
+    await process.owner.add_user("invited", roles("admin@mill"))
+    await process.add_signed_in_user("elsewhere", "admin@farm")
+    ada = process.admin("admin@mill")
+
+    for attempt in (
+        lambda: ada.set_roles("ada", roles("editor@mill")),
+        lambda: ada.set_disabled("ada", is_disabled=True),
+        lambda: ada.delete_user("ada"),
+    ):
+        with pytest.raises(Conflict, match="ada is the only user with the role admin@mill"):
+            await attempt()
+    await ada.set_roles("ada", roles("admin@mill", "sender@mill"))
+
+    await process.add_signed_in_user("successor", "admin@mill")
+    await ada.set_roles("ada", roles("editor@mill"))
+    assert (await process.directory.users.get("ada")).grants == roles("editor@mill")
