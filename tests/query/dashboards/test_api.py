@@ -58,6 +58,16 @@ def test_dashboard_is_created_replaced_and_deleted(client, clients):
 
 
 @pytest.mark.slow
+def test_repeated_save_succeeds_unless_another_one_came_between(client):
+    path = f"{PATH}/{client.post(PATH, json={'name': 'Shop'}).json()['id']}"
+    first, repeated = (client.put(f"{path}?revision=1", json={"name": "Store"}).json() for _ in range(2))
+    assert (repeated, repeated["revision"]) == (first, 2)
+
+    client.put(f"{path}?revision=2", json={"name": "Theirs"})
+    assert client.put(f"{path}?revision=1", json={"name": "Store"}).status_code == 409
+
+
+@pytest.mark.slow
 def test_tenants_are_separate(client):
     path = f"{PATH}/{client.post(PATH, json={'name': 'Shop'}).json()['id']}"
     other = {"X-Scope-OrgID": fresh_tenant()}
