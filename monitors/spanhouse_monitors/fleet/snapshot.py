@@ -28,7 +28,7 @@ async def read_snapshot(
 ) -> Rollups:
     """Return the snapshot at the time of the reader. min_nodes: size of the smallest group."""
     now = reader.now // 1_000_000
-    all_nodes, states = await nodes.read(reader.tenant, now), await agreement.states(reader.tenant, now)
+    all_nodes, states = await nodes.read_machines(reader.tenant, now), await agreement.states(reader.tenant, now)
     window = nodes.peer_window(reader.tenant)
     durations = await read_peer_durations(reader, now, window) if any(node.watchers for node in all_nodes) else {}
     return await to_thread.run_sync(

@@ -57,12 +57,13 @@ async def list_nodes(nodes: Nodes, context: RequestContext, parameters: NodesPar
     tenant, now = context.reader.tenant, context.reader.now // MILLISECOND_NS
     forecasts = await nodes.forecasts(tenant, now)
     if parameters.full_within is None:
-        selected = list(await nodes.read(tenant, now))
+        selected = await nodes.read_machines(tenant, now)
         selected.sort(key=lambda node: (STATUSES.index(node.status), node.agent.name))
     else:
         until = now + parameters.full_within // MILLISECOND_NS
         full_at = {agent_id: first.full_at for agent_id, (first, *_) in forecasts.items() if first.full_at <= until}
-        selected = [node for node in await nodes.read(tenant, now) if node.agent.id in full_at] if full_at else []
+        machines = await nodes.read_machines(tenant, now) if full_at else []
+        selected = [node for node in machines if node.agent.id in full_at]
         selected.sort(key=lambda node: full_at[node.agent.id])
     selected = [node for node in selected if parameters.selects(node.agent)]
     counts = Counter(node.status for node in selected)

@@ -12,6 +12,7 @@ from spanhouse_query.interface.tenant_data import Reader
 from spanhouse_runtime.units import MINUTE_MS
 
 from spanhouse_monitors.checks.checks_file import Peers
+from spanhouse_monitors.checks.trial import LOCAL_LOCATION
 from spanhouse_monitors.condition import Condition, Verdict
 from spanhouse_monitors.nodes.agent import Agent
 from spanhouse_monitors.nodes.forecasts import read_forecasts
@@ -59,6 +60,13 @@ class Nodes:
             usages, results = await self._usages.get(tenant, now), await self._peer_results.get(tenant, now)
             nodes += await to_thread.run_sync(judge_nodes, agents, usages, results, now)
         return sorted(nodes, key=lambda node: node.agent.id)
+
+    async def read_machines(self, tenant: str, now: int) -> list[Node]:
+        """Return the nodes without the local agent, if its machine has another one."""
+        nodes = await self.read(tenant, now)
+        agents = [node.agent for node in nodes if node.status != "stopped"]
+        covered = {agent.name for agent in agents if agent.location != LOCAL_LOCATION}
+        return [node for node in nodes if node.agent.location != LOCAL_LOCATION or node.agent.name not in covered]
 
     async def forecasts(self, tenant: str, now: int) -> Mapping[str, Sequence[Forecast]]:
         """Return the forecasts by the id of the agent, earliest first."""

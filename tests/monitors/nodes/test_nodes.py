@@ -328,3 +328,21 @@ def test_event_loop_does_little_for_each_silent_node(network):
         assert len(network.conditions()) == len(network.read()) == 500
 
     assert max(calls) < 15 * 500
+
+
+@pytest.mark.slow
+def test_machine_with_the_local_agent_and_another_is_one_host(network):
+    def list_hosts():
+        network.flush()
+        network.now += 10 * SECOND
+        return [node.agent.id for node in anyio.run(network.nodes.read_machines, network.tenant, network.now)]
+
+    network.report("built-in", resource={"host.name": "box", "spanhouse.agent.location": "local"})
+    network.report("elsewhere")
+    assert list_hosts() == ["built-in", "elsewhere"]
+
+    network.report("own", resource={"host.name": "box"})
+    assert list_hosts() == ["elsewhere", "own"]
+
+    network.report("own", uptime=None, resource={"host.name": "box"})
+    assert "built-in" in list_hosts()
