@@ -45,6 +45,7 @@ async def explain_result(
     else:
         # All required conditions have matched, so only negated ones and alternatives can be mistakes.
         terms = [term for term in search.terms if term.is_optional or _lists_services(term)]
+        terms = [term for term in terms if not any(_is_other_spelling(term, other) for other in search.terms)]
     missing = await check_names(advisor, terms, is_empty=is_empty)
     values = [(term, value) for term in terms if term.name not in missing for value in term.values]
     deadline = anyio.current_time() + SECONDS_PER_STEP
@@ -57,6 +58,14 @@ async def explain_result(
         await check_rewrites(advisor, deadline)
     if is_empty and not advisor.has_hints:
         check_lone_number(advisor)
+
+
+def _is_other_spelling(term: Term, other: Term) -> bool:
+    """Return whether two attributes of a namespace are asked for one value, as in `db.name = a or db.namespace = a`."""
+    (namespace, values), (other_namespace, other_values) = (
+        (each.token.text.partition(".")[0], [value.text for value in each.values]) for each in (term, other)
+    )
+    return term.name != other.name and namespace == other_namespace and values == other_values
 
 
 def _lists_services(term: Term) -> bool:

@@ -79,7 +79,9 @@ def test_filter_of_each_queue_finds_its_traces(service, stored):
     queues = service.get("/api/v1/queues", RANGE, tenant=stored)["queues"]
 
     for queue in (queue for queue in queues if queue["name"] != "(temporary)"):
-        assert service.get("/api/v1/traces", RANGE | {"q": queue["q"]}, tenant=stored)["traces"], queue["name"]
+        answer = service.get("/api/v1/traces", RANGE | {"q": queue["q"]}, tenant=stored)
+        assert answer["traces"], queue["name"]
+        assert not answer["meta"].get("hints"), queue["name"]
 
 
 @pytest.mark.slow
