@@ -105,7 +105,7 @@ def judge(
     usual, earlier = (sample if is_comparable(sample) else None for sample in (usual, earlier))
     openings = [sample for sample in openings if is_comparable(sample)]
     # A burst of errors that has ended must not become its own baseline.
-    errors_go_on = last is not None and 2 * last.error_ratio >= whole.error_ratio
+    errors_go_on = last is not None and last.error_ratio >= min(whole.error_ratio / 2, FAILING_RATIO)
     failure = _find_failure(whole, usual or (earlier if errors_go_on else None), openings, last_minutes=False)
     slowdown = _find_slowdown(whole, usual, openings, last_minutes=False)
     if last is None:

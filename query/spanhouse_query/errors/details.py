@@ -16,7 +16,13 @@ from spanhouse_query.errors.groups import DEFAULT_POINTS, GROUP_COLUMNS, ErrorGr
 from spanhouse_query.errors.states import ErrorState, StoredState, describe_state, read_states, store_state
 from spanhouse_query.filters import LOG
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
-from spanhouse_query.http_api.parameters import EnvironmentParameter, Instant, Parameters, RangeParameters, align_to_step
+from spanhouse_query.http_api.parameters import (
+    EnvironmentParameter,
+    Instant,
+    Parameters,
+    RangeParameters,
+    align_to_step,
+)
 from spanhouse_query.http_api.problems import not_found
 from spanhouse_query.store_access.reader import Meta
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters

@@ -65,7 +65,8 @@ async def read_judgements[K](
         return {}
     now, retention = source.context.reader.now, source.context.settings.retention
     end = window.elapsed(now).align(MINUTE_NS).end
-    split = end - _LAST_MINUTES
+    # The page of a service judges the same whole minutes, so that both compare them with the same past.
+    split = (window.elapsed(now).end - _LAST_MINUTES) // MINUTE_NS * MINUTE_NS
     has_minutes = finest_tier(split, retention, now) is MINUTE_TIER
 
     async def read_parts() -> tuple[Mapping[K, Sample], Mapping[K, Sample]]:

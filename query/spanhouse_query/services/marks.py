@@ -101,16 +101,18 @@ def rank(observation: Observation, marks: list[Mark]) -> tuple[int, float]:
 
 def _is_silent(observation: Observation, periods: Periods) -> bool:
     silence = periods.end - observation.last_seen
-    if silence < MIN_SILENCE:
+    lifetime = observation.last_seen - observation.first_seen
+    # Only steady traffic can stop. A script that sends for a short time has simply ended.
+    if min(silence, lifetime) < MIN_SILENCE:
         return False
-    if recent := [totals for totals in (observation.previous, observation.current) if totals]:
-        spans, duration = sum(totals.spans for totals in recent), recent[-1].last_seen - recent[0].first_seen
+    recent = [totals for totals in (observation.previous, observation.current) if totals]
+    if recent and (duration := recent[-1].last_seen - recent[0].first_seen) >= MIN_SILENCE:
+        spans = sum(totals.spans for totals in recent)
         active_steps = sum(bool(requests) for totals in recent for requests in totals.requests_by_step)
         pause = duration / (active_steps - 1) - periods.step if active_steps > 1 else 0
-        return silence >= _PAUSES * pause and is_absence_significant(spans, max(duration, MIN_SILENCE), silence)
+        return silence >= _PAUSES * pause and is_absence_significant(spans, duration, silence)
     spans = observation.history.spans if observation.history else 0
-    duration = observation.last_seen - observation.first_seen
-    return silence <= RECENT and spans >= _MIN_EARLIER_REQUESTS and is_absence_significant(spans, duration, silence)
+    return silence <= RECENT and spans >= _MIN_EARLIER_REQUESTS and is_absence_significant(spans, lifetime, silence)
 
 
 def _is_new(observation: Observation, periods: Periods) -> bool:

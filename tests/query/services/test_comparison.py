@@ -121,6 +121,21 @@ def test_failing_services_are_sorted_by_their_failed_requests(service):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("earlier_runs", [[], [-30], [-600]], ids=["once", "twice", "hours ago too"])
+def test_script_that_has_ended_is_not_silent(service, earlier_runs):
+    traffic, tenant = Traffic(), fresh_tenant()
+    for minute in [*earlier_runs, -10]:
+        traffic.requests(instance("script"), END + minute * MINUTE, 120)
+    for minute in range(-16, -10):
+        traffic.requests(instance("worker"), END + minute * MINUTE, 20)
+    service.feed(traffic.exports(), tenant=tenant)
+
+    rows = list_services(service, tenant, COMPARED)
+
+    assert [name for name, row in rows.items() if "silent" in row["marks"]] == ["worker"]
+
+
+@pytest.mark.slow
 def test_worst_services_come_first_with_their_marks(service, tenant):
     rows = list_services(service, tenant, COMPARED)
 
