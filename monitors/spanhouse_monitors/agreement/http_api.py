@@ -16,6 +16,7 @@ from spanhouse_query.interface.endpoints import (
     align_to_step,
     not_found,
 )
+from spanhouse_query.interface.series import Steps
 from spanhouse_query.interface.services import closest_names
 from spanhouse_query.interface.tenant_data import Reader, RequestContext, finest_tier
 from spanhouse_runtime.config_file import suggest
@@ -96,12 +97,12 @@ class ChecksApi:
         window, step_ns = align_to_step(parameters.range, None, min_step=max(stored_step, run_step))
         after, until, step = window.start // MILLISECOND_NS, window.end // MILLISECOND_NS, step_ns // MILLISECOND_NS
         times = list(range(after, until, step))
-        recorded = await history.read_minutes(reader, after, until, step, name=name)
+        recorded = await history.read_minutes(reader, after, until, step, history.list_starts([check]), name=name)
         minutes = recorded.get(name, np.zeros((len(RECORDED_STATES), len(times))))
         shares = {state: _divide(row, minutes.sum(axis=0)) for state, row in zip(RECORDED_STATES, minutes, strict=True)}
         start, end = parameters.range.start // MILLISECOND_NS, (parameters.range.end - 1) // MILLISECOND_NS
         reader.note_expiry("points", parameters.range.start)
-        failures = await read_failures(reader, check, start, end, parameters.limit)
+        failures = await read_failures(reader, check, max(start, check.history_from), end, parameters.limit)
         newest_first = sorted(failures, key=lambda run: (-run.at, run))
         return CheckDetails(
             check=current.checks[0],
@@ -109,7 +110,7 @@ class ChecksApi:
             step_ns=step_ns,
             history=StateShares.model_validate(shares),
             uptime=history.uptime(minutes),
-            series=await _read_series(reader, name, after, until, step),
+            series=await _read_series(reader, check, Steps(after + step, until, step)),
             failures=[describe_vote(run.location, Vote("down", run), failures) for run in newest_first],
             meta=current.meta,
         )
@@ -119,7 +120,7 @@ class ChecksApi:
     ) -> ChecksAnswer:
         reader, catalogue = context.reader, self.agreement.catalogue
         tenant = reader.tenant
-        overview = await history.read_overview(reader, now, self.overviews.get(tenant), has_checks=bool(states))
+        overview = await history.read_overview(reader, now, self.overviews.get(tenant), catalogue.of(tenant).values())
         if states:
             self.overviews[tenant] = overview
         certificates = await self.agreement.certificates(tenant, now)
@@ -161,10 +162,12 @@ def _explain_missing_locations(named: Collection[str], with_agents: Collection[s
     return {location: f"no agent has this location{suggest(location, with_agents)}" for location in missing}
 
 
-async def _read_series(reader: Reader, name: str, after: int, until: int, step: int) -> list[LocationSeries]:
+async def _read_series(reader: Reader, check: Check, steps: Steps) -> list[LocationSeries]:
     keys = ["check.location", "phase"]
-    totals = await history.read_totals(reader, _PROBE_METRICS, keys, after, until, step, name=name)
-    nothing = np.zeros((until - after) // step)
+    totals = await history.read_totals(
+        reader, _PROBE_METRICS, keys, steps, history.list_starts([check]), name=check.name
+    )
+    nothing = np.zeros(steps.count)
 
     def nanoseconds(*key: str) -> list[int | None]:
         return [None if mean is None else round(mean * 1e9) for mean in _divide(*totals.get(key, (nothing, nothing)))]

@@ -39,6 +39,7 @@ class Check:
     locations: empty for all. down_when: `majority` is the default rule. certificate: the time before the expiry at
     which to warn; 0 for never. labels: for its alerts. definition: as it was written. effective: with the defaults.
     needs: the capabilities with which an agent gets the check. schedule: only of a heartbeat, which no agent runs.
+    history_from: earlier results are those of a deleted check with this name.
     """
 
     name: str
@@ -60,6 +61,7 @@ class Check:
     definition: Definition = field(repr=False)
     effective: Definition = field(repr=False)
     schedule: Schedule | None = None
+    history_from: int = 0
 
     @classmethod
     def define(

@@ -234,6 +234,3 @@ class StoredDefinition(Definition):
             paths += [("steps", index, *path) for path, text in step.templates().items() if "${file:" in text]
         reject((path, "only checks in checks_file can refer to files of agents") for path in paths)
         return self
-
-    def to_json(self) -> str:
-        return self.model_dump_json(exclude_unset=True)

@@ -2,10 +2,11 @@
 
 import logging
 from collections.abc import Callable, Iterable, Mapping
+from dataclasses import replace
 from typing import Any
 
+import orjson
 from anyio import to_thread
-from pydantic import ValidationError
 from spanhouse_storage import QueryPool
 from spanhouse_storage.rows import insert_rows, select_row, select_rows
 from spanhouse_storage.secret_keys import CHECKS, SecretKeys
@@ -54,6 +55,13 @@ class StoredChecks:
         await insert_rows(self._pool, "check_definitions", rows, {"version": "UInt64"})
         self._apply(await to_thread.run_sync(self._parse_updates, rows))
 
+    def encode(self, tenant: str, name: str, definition: StoredDefinition) -> str:
+        """Return the JSON to store. If the name was that of a deleted check, the history of the new one begins now."""
+        check = self.by_tenant.get(tenant, {}).get(name)
+        start = check.history_from if check else self._clock() if (tenant, name) in self._versions else 0
+        keys = definition.model_dump(mode="json", exclude_unset=True)
+        return orjson.dumps(keys | {"history_from": start} if start else keys).decode()
+
     def texts(self) -> dict[tuple[str, str], str]:
         """Return the definitions as JSON by tenant and name, also those that this release cannot read."""
         texts = {}
@@ -84,8 +92,12 @@ class StoredChecks:
 
 
 def _parse(tenant: str, name: str, text: str) -> Check | None:
+    if not text:
+        return None
     try:
-        return Check.define(name, StoredDefinition.model_validate_json(text), "api") if text else None
-    except ValidationError as error:  # a newer version of Spanhouse has written it
+        keys = orjson.loads(text)
+        start = keys.pop("history_from", 0)
+        return replace(Check.define(name, StoredDefinition.model_validate(keys), "api"), history_from=start)
+    except ValueError as error:  # a newer version of Spanhouse has written it
         logger.error("cannot read the stored check %r of the tenant %s, so it does not run: %s", name, tenant, error)
         return None

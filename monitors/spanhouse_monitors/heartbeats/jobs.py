@@ -102,7 +102,7 @@ class Jobs:
             await self._load(reader, now)
         for name, schedule in schedules.items():
             if name not in self._jobs or self._jobs[name].is_ahead_of(now):  # the clock was set back
-                self._jobs[name] = _Job(Rules(schedule, now, now))
+                self._jobs[name] = _Job(Rules(schedule, now, now), JobState(at=checks[name].history_from))
         jobs = {name: self._jobs[name] for name in schedules}
         reports = await self._read_reports(reader, jobs, start, now)
         for name, job in jobs.items():

@@ -60,6 +60,7 @@ class _Cache:
     states_read_at: float = -math.inf
     minutes: Mapping[str, history.Values] = field(default_factory=dict)
     minutes_read_at: float = -math.inf
+    starts: history.Starts = field(default_factory=dict)
     page: _Page | None = None
     lock: anyio.Lock = field(default_factory=anyio.Lock)
 
@@ -104,6 +105,9 @@ class StatusPage:
         cache = self.caches.setdefault(reader.tenant, _Cache())
         async with cache.lock:
             with anyio.CancelScope(shield=True):  # otherwise, each visitor who leaves would cause new work
+                starts = history.list_starts(self.agreement.catalogue.of(reader.tenant).values())
+                if starts != cache.starts:
+                    cache.starts, cache.states_read_at, cache.minutes_read_at = starts, -math.inf, -math.inf
                 if time.monotonic() >= cache.states_read_at + _STATES_SECONDS:
                     await self._refresh(cache, reader)
                 yield cache
@@ -123,7 +127,7 @@ class StatusPage:
             cache.states = await self.agreement.states(reader.tenant, now)
             if time.monotonic() >= cache.minutes_read_at + _HISTORY_SECONDS:
                 end = (now // DAY_MS + 1) * DAY_MS
-                cache.minutes = await history.read_minutes(reader, end - DAYS * DAY_MS, end, DAY_MS)
+                cache.minutes = await history.read_minutes(reader, end - DAYS * DAY_MS, end, DAY_MS, cache.starts)
                 cache.minutes_read_at = time.monotonic()
         except StoreError:
             cache.states = None

@@ -39,7 +39,7 @@ class WeeklyReports:
         return week.shifted(1) if self._is_enqueued(tenant, week) else week
 
     async def create(self, tenant: str, week: Week, limits: Limits) -> Report:
-        checks = [check.name for check in self.catalogue.of(tenant).values() if not check.paused]
+        checks = self.catalogue.of(tenant).values()
         sections = await SectionReader(self.alerting, tenant, week, checks, limits).read()
         name = "Weekly report" if tenant == DEFAULT_TENANT else f"Weekly report for {tenant}"
         return Report(title=f"{name}, {week.describe()}", path=f"/report?week={week.first_day}", sections=sections)

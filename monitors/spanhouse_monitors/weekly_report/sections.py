@@ -33,6 +33,7 @@ from spanhouse_runtime.type_aliases import literals
 from spanhouse_runtime.units import DAY_MS, MILLISECOND_NS, MINUTE_MS, humanize_duration, humanize_measure
 
 from spanhouse_monitors.agreement import history
+from spanhouse_monitors.checks.check import Check
 from spanhouse_monitors.insights.search import find_insights
 from spanhouse_monitors.weekly_report.week import Week
 
@@ -63,12 +64,12 @@ class Limits(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class SectionReader:
-    """Reads one week of a tenant. checks: the names of those that run now."""
+    """Reads one week of a tenant."""
 
     alerting: Alerting
     tenant: str
     week: Week
-    checks: Collection[str]
+    checks: Collection[Check]
     limits: Limits
 
     async def read(self) -> list[ReportSection]:
@@ -147,10 +148,11 @@ class SectionReader:
 
     async def _read_uptime(self, context: RequestContext) -> Content:
         start, end = self.week.start, self.week.end
-        minutes = await history.read_minutes(context.reader, start, end, end - start)
+        minutes = await history.read_minutes(context.reader, start, end, end - start, history.list_starts(self.checks))
         if not minutes:
             raise NoData("no checks ran in this week")
-        names = sorted({*minutes, *self.checks}, key=lambda name: (history.uptime(minutes.get(name)) or 0, name))
+        running = (check.name for check in self.checks if not check.paused)
+        names = sorted({*minutes, *running}, key=lambda name: (history.uptime(minutes.get(name)) or 0, name))
         entries = [self._describe_check(name, minutes.get(name)) for name in names]
         return _tally(entries, {"failing": "with downtime", "ok": "without downtime"})
 

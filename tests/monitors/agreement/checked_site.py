@@ -120,11 +120,11 @@ class Api:
     site: Site
     primary: tuple[str, int] | None = None
 
-    def __init__(self, store):
+    def __init__(self, store, **app_options):
         options = {"clock": lambda: self.site.now}
         endpoints = bind(agreement_api.ENDPOINTS, agreement_api.ChecksApi(self, lambda: self.primary, **options))
         endpoints += bind(health_api.ENDPOINTS, health_api.HealthApi(self, **options))
-        app = create_app(store, registry=CollectorRegistry(), more_endpoints=endpoints)
+        app = create_app(store, registry=CollectorRegistry(), more_endpoints=endpoints, **app_options)
         self.client = TestClient(app, "http://localhost:8080", client=("127.0.0.1", 50000))
         self.document = strict(self.client.get("/openapi.json").json())
 

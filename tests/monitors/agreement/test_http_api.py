@@ -1,5 +1,10 @@
+import random
+
 import pytest
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
+from spanhouse_monitors.checks.definition import StoredDefinition
+from spanhouse_monitors.heartbeats.reports import Report, encode_report
+from spanhouse_monitors.status_page.http_api import BadgeParameters, StatusPage
 
 from tests.monitors.agreement.checked_site import Api, at, nanoseconds, trace_id
 from tests.query import edge_rollup
@@ -209,6 +214,84 @@ def test_usual_errors_follow_the_other_problems_of_dependencies(api, site, tmp_p
         ["30.0% of 100 requests failed, as usual"],
         ["6.0% of the requests failed in the last five minutes, as usual"],
     ]
+
+
+@pytest.mark.slow
+def test_errors_of_a_young_service_are_usual_on_its_page_only_if_they_are_in_the_list(api, site, tmp_path):
+    rnd, now, spans = random.Random(1), 3630, []
+    for number in range(24):
+        for seconds in range(now - rnd.randrange(300, 480), now, rnd.choice([1, 3, 6])):
+            fields = {"start": nanoseconds(seconds), "error": rnd.random() < 0.1}
+            spans.append((f"young-{number}", span(kind=Span.SPAN_KIND_SERVER, **fields)))
+    Service(site.store, api.client, tmp_path).feed([request(group_by_service(spans))], tenant=site.tenant)
+    site.now = at(now)
+
+    selection = {"from": nanoseconds(now - 3600), "to": nanoseconds(now), "compare": "true"}
+    live = Api(site.store, clock=lambda: nanoseconds(now))
+    live.site = site
+    with live.client:
+        in_list = {row["service"]: row["failure"] for row in live.get("/api/v1/services", selection)["services"]}
+        on_page = {name: live.get(f"/api/v1/services/{name}/health")["failure"] for name in in_list}
+
+    states = [(failure["usual"], on_page[name]["usual"]) for name, failure in in_list.items() if on_page[name]]
+    assert set(states) == {(True, True), (False, False)}
+
+
+@pytest.mark.slow
+def test_missed_runs_are_among_the_failures_of_a_job(api, site):
+    api.call(site.start, "{backup: {heartbeat: 60s, grace: 30s}}")
+    api.call(site.step, 0)
+    exit_codes = {10: 0, 190: 0, 250: 1, 310: 0}
+    for seconds in range(10, 400, 30):
+        if seconds in exit_codes:
+            site.store.insert_metrics(
+                site.tenant, encode_report("backup", Report(at(seconds), exit_codes[seconds]), "")
+            )
+        api.call(site.step, seconds + 15)
+
+    def list_failures(start):
+        failures = api.get("/api/v1/checks/backup", {"from": nanoseconds(start), "to": nanoseconds(400)})["failures"]
+        return [(failure["at"], failure["error"]) for failure in failures]
+
+    assert list_failures(0) == [(str(nanoseconds(250)), "failed"), (str(nanoseconds(100)), "missed")]
+    assert list_failures(260) == []
+
+
+@pytest.mark.slow
+def test_check_with_the_name_of_a_deleted_one_has_no_history(api, site):
+    def change(url):
+        definition = url and StoredDefinition.model_validate({"http": url, "public": True, "locations": ["eu"]})
+        api.call(site.agreement.catalogue.change, site.tenant, "web", lambda _: definition)
+
+    def run(outcome, times):
+        for seconds in times:
+            site.report("eu", {seconds: outcome}, "web")
+            api.call(site.step, seconds + 25)
+
+    async def show_badge():
+        with site.agreement.queries(site.tenant).context(site.now) as context:
+            return (await status_page.show_badge(context, BadgeParameters(name="web", show="uptime"))).body
+
+    def read_history():
+        details = api.get("/api/v1/checks/web", {"from": nanoseconds(0), "to": nanoseconds(600)})
+        successes = {share for series in details["series"] for share in series["success"]} - {None}
+        return details["uptime"], details["check"]["uptime"]["30d"], len(details["failures"]), successes
+
+    status_page = StatusPage(site.agreement, lambda: site.now)
+    change("https://old.example")
+    run("down", range(0, 150, 30))
+    assert read_history() == (0, 0, 5, {0})
+    assert b">0" in api.call(show_badge)
+
+    change(None)
+    change("https://new.example")
+    assert read_history() == (None, None, 0, set())
+    assert b">0" not in api.call(show_badge)
+
+    run("up", range(150, 330, 30))
+    change("https://edited.example")
+    api.call(site.restart)
+    assert read_history() == (1, 1, 0, {1})
 
 
 @pytest.mark.slow

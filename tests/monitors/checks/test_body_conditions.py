@@ -58,8 +58,9 @@ def test_stream_is_read_until_it_matches():
 @pytest.mark.parametrize("key", ["body_excludes", "body_matches", "body_json"])
 def test_stored_condition_reaches_the_agent(key):
     stored = StoredDefinition.model_validate({"http": "http://shop", "expect": {key: "a == 1"}})
-    assert StoredDefinition.model_validate_json(stored.to_json()) == stored
-    assert define(stored.to_json()[1:-1]).for_agent()["expect"][key]
+    text = stored.model_dump_json(exclude_unset=True)
+    assert StoredDefinition.model_validate_json(text) == stored
+    assert define(text[1:-1]).for_agent()["expect"][key]
 
 
 @pytest.mark.parametrize(
