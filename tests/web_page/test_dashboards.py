@@ -18,7 +18,7 @@ from tests.support.metrics import gauge, metrics_request, number
 from tests.support.polling import eventually
 from tests.web_page.browsing import BrowserSession, wait_until_loaded
 from tests.web_page.conftest import PROTOBUF
-from tests.web_page.page_checks import RULES, choose, select
+from tests.web_page.page_checks import RULES, choose, list_cut_texts, select
 
 pytestmark = pytest.mark.slow
 
@@ -249,6 +249,33 @@ def test_concurrent_edit_is_reported(session: BrowserSession) -> None:
     button(page, "Discard my changes").click()
     page.get_by_role("button", name="Resize c").press("ArrowRight")
     assert stored_panels(page, "title", "width") == [("c", 5)]
+
+
+def test_removed_panel_returns_after_the_dashboard_was_opened_again(session: BrowserSession) -> None:
+    page = open_dashboard(session, *text_panels("a", "b"), name="Reopened")
+    choose(page, "Menu of a", "Remove")
+    button(page, "Undo").focus()  # so that it does not expire
+    assert stored_panels(page, "title") == [("b",)]
+    page.get_by_role("navigation", name="Pages").get_by_role("link", name="Dashboards").click()
+    page.get_by_role("link", name="Reopened").click()
+    expect(page.locator(".dashboard-panel h2")).to_have_text(["b"])
+
+    button(page, "Undo").click()
+
+    expect(page.locator(".dashboard-panel h2")).to_have_text(["a", "b"])
+    assert stored_panels(page, "title") == [("a",), ("b",)]
+
+
+def test_table_fits_its_columns_to_their_values_and_long_text_fades_out(session: BrowserSession) -> None:
+    expr = (
+        'label_replace(label_replace(vector(1), "a", "x", "", ""), "b", "checkout-7d9f8b6c5d-x2x9k.shop.svc", "", "")'
+    )
+    table = {"type": "table", "title": "Pods", "width": 6, "queries": [{"expr": expr}]}
+    page = open_dashboard(session, table, {"type": "text", "title": "Notes", "height": 3, "text": "A line.\n\n" * 20})
+
+    expect(panel(page, "Pods")).to_contain_text("checkout")
+    assert list_cut_texts(panel(page, "Pods").get_by_role("cell")) == []
+    expect(panel(page, "Notes").locator(".panel-scroll")).to_have_css("mask-image", re.compile("gradient"))
 
 
 def test_leaving_unsaved_changes_needs_a_confirmation(session: BrowserSession) -> None:

@@ -14,6 +14,7 @@ from tests.support.command import RunningServer
 from tests.support.polling import eventually
 from tests.support.spans import CLIENT, MILLISECOND, SECOND, request, span
 from tests.web_page.browsing import BrowserSession, wait_until_loaded
+from tests.web_page.page_checks import list_cut_texts
 from tests.web_page.servers import quiet_server
 
 pytestmark = pytest.mark.slow
@@ -79,6 +80,7 @@ def test_two_clicks_show_the_callers_of_a_database_and_its_statements(session: B
     panel = page.get_by_role("complementary", name="Selected statement")
     expect(panel.get_by_role("listitem")).to_have_text(re.compile(r"catalog\s*18 calls"))
     expect(panel.get_by_role("button", name="Close")).to_be_focused()
+    assert list_cut_texts(page.locator("a.statement")) == []
     page.keyboard.press("Escape")
     expect(statement).to_be_focused()
     statement.press("Enter")
@@ -95,6 +97,14 @@ def test_one_click_shows_the_queue_that_backs_up(session: BrowserSession) -> Non
     expect(page.locator("figcaption")).to_contain_text(["Wait time", "Backlog (estimate)", "Messages per second"])
     expect(rows(page, "Consumers")).to_contain_text([re.compile(r"worker.*min behind.*0\.11/s")])
     expect(rows(page, "Producers")).to_contain_text([re.compile(r"shop.*0\.17/s")])
+
+    page.get_by_role("link", name="Show traces").click()
+    expect(page.get_by_role("button", name="Newest")).to_have_attribute("aria-pressed", "true")
+
+
+@pytest.mark.parametrize("address", [f"/?{RANGE}", f"/map?{RANGE}", f"/map?{RANGE}&at={END}"])
+def test_each_map_marks_the_consumer_that_is_behind(session: BrowserSession, address: str) -> None:
+    expect(session.open(address).locator('[data-id="service:worker"]')).to_contain_text("delayed")
 
 
 def test_queue_that_stopped_while_behind_is_grey(session: BrowserSession) -> None:

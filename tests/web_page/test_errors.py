@@ -8,6 +8,7 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.support.command import RunningServer
+from tests.support.logs import logs_request, record
 from tests.support.polling import eventually
 from tests.support.spans import request, span
 from tests.web_page.browsing import BrowserSession
@@ -70,6 +71,27 @@ def test_error_is_resolved_returns_and_is_muted(session: BrowserSession, server:
     expect(row).to_be_visible()
     page.get_by_role("button", name="Undo").click()
     expect(page.get_by_text("No muted errors")).to_be_visible()
+    page.get_by_role("link", name="Open").click()
+    expect(row).to_contain_text("Regression")
+
+
+def test_handled_error_leads_to_its_own_traces_and_logs(session: BrowserSession, server: RunningServer) -> None:
+    handled, failed = span("pay"), span("pay", error=True)
+    handled.events.append(exception_event("RetryError", "attempt 1 failed"))
+    failed.events.append(exception_event("CardError", "declined"))
+    server.export(request({"shop": [handled, failed]}), "handled")
+    server.export(logs_request({"shop": [record("again", span=handled), record("gave up", span=failed)]}), "handled")
+    page = session.open("/errors?tenant=handled")
+    page.get_by_role("link", name="RetryError").click()
+
+    page.get_by_role("link", name="All traces").click()
+    expect(page.locator("main a[href*='/traces/']:has(bdi)")).to_have_attribute(
+        "href", re.compile(handled.trace_id.hex())
+    )
+    page.go_back()
+    page.get_by_role("link", name="Show logs").click()
+    expect(page.get_by_text("again", exact=True)).to_be_visible()
+    expect(page.get_by_text("gave up")).to_have_count(0)
 
 
 def test_back_button_keeps_sort_order(session: BrowserSession) -> None:

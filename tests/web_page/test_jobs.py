@@ -53,7 +53,7 @@ def find_why_checkout_fails(user: User) -> None:
     user.go_to("Errors")
     user.select(rows(user, "Errors").get_by_text("CurrencyMismatchError").locator("xpath=ancestor-or-self::a"))
     user.read(user.page.get_by_role("region", name="Origin").get_by_role("definition").filter(has_text="2.4.1"))
-    user.select(user.page.get_by_role("link", name="All failed traces"))
+    user.select(user.page.get_by_role("link", name="All traces"))
     user.select(user.page.get_by_text("What do these spans have in common?"))
     user.read(rows(user, "Significant differences").first.filter(has_text=re.compile(r"user\.tier.*gold.*100%")))
 

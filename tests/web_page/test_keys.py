@@ -9,7 +9,10 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.support.command import RunningServer
+from tests.support.metrics import gauge, metrics_request, number
+from tests.support.polling import eventually
 from tests.web_page.browsing import BrowserSession
+from tests.web_page.page_checks import choose
 
 pytestmark = pytest.mark.slow
 
@@ -108,3 +111,29 @@ def test_skip_link_focuses_main_content(session: BrowserSession) -> None:
 
     expect(page.get_by_role("main")).to_be_focused()
     expect(page.get_by_role("heading", name="System status")).to_be_visible()
+
+
+def test_palette_finds_metrics_and_offers_only_what_the_user_may_do(
+    session: BrowserSession, server: RunningServer
+) -> None:
+    server.export(metrics_request({"cart": [gauge("new.orders", number(3))]}), "palette")
+    eventually(lambda: server.get_json("/api/v1/metrics", "palette")["metrics"])
+    viewer = server.get_json("/api/v1/me", "palette") | {"actions": ["read"]}
+    session.page.route(re.compile(r"/api/v1/me\b"), lambda route: route.fulfill(json=viewer))
+    page = session.open("/status?tenant=palette")
+    page.keyboard.press("Control+k")
+
+    page.get_by_role("combobox", name="Go to").fill("new")
+
+    expect(page.get_by_role("option")).to_contain_text(["new.orders", "Find traces", "Find logs"])
+    expect(page.get_by_role("option", name="Action")).to_have_count(0)
+
+
+def test_empty_search_leads_to_the_instructions_and_is_saved_with_a_confirmation(session: BrowserSession) -> None:
+    page = session.open("/traces?tenant=without-traces")
+    choose(page, "Page menu", "Save view")
+    page.get_by_role("button", name="Save", exact=True).click()
+    expect(page.get_by_text("Saved the view Traces")).to_be_visible()
+
+    page.get_by_role("link", name="how to send some").click()
+    expect(page.get_by_role("heading", level=1)).to_have_text("Add data")

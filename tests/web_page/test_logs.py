@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import csv
+import json
 import re
 import time
 from collections.abc import Iterator
@@ -206,6 +207,11 @@ def test_live_tail_continues_after_a_pause_without_repeating(session: BrowserSes
     page.get_by_role("button", name="Resume").click()
     expect(messages(page, "Live records")).to_have_text(["late", "first"])
 
+    page.route("**/api/v1/logs/tail?*", lambda route: route.abort())
+    expect(page.locator(".logs-summary .badge")).to_have_text("Interrupted")
+    page.unroute_all()
+    expect(page.locator(".logs-summary .badge")).to_have_text("Live")
+
 
 def test_trace_marks_spans_and_lists_the_logs_of_a_subtree_with_events(session: BrowserSession) -> None:
     page = visit(session, f"/traces/{FAILED_TRACE.hex()}")
@@ -257,20 +263,38 @@ def test_panels_show_records_counts_and_patterns_and_counts_become_a_rule(sessio
     expect(page.get_by_role("figure", name="Log records").locator("canvas")).to_be_visible()
 
     choose(page, "Menu of Log records", "Create alert")
-    query = 'sum(increase(logs_records_total{service="pay", severity=~"fatal|error|warn"}[5m]))'
+    query = f'spanhouse_analyze{{signal="logs", measure="count", q={json.dumps(q)}, window="5m"}}'
     expect(page.get_by_role("dialog").locator("textarea")).to_have_value(query)
 
 
-def test_form_for_an_alert_says_that_it_leaves_out_the_environment(session, server):
+def test_alert_keeps_the_text_and_the_environment_of_the_page(session, server):
     export = logs_request({"web": [record("opened")]})
     export.resource_logs[0].resource.attributes.extend(key_values({"deployment.environment.name": "staging"}))
     server.export(export, "staged-logs")
     eventually(lambda: server.get_json("/api/v1/logs/counts", "staged-logs")["total"] == 1)
-    page = visit(session, tenant="staged-logs", environment="staging")
+    page = visit(session, tenant="staged-logs", environment="staging", q="opened")
 
     choose(page, "Menu of Log records", "Create alert")
 
-    expect(page.get_by_role("dialog")).to_contain_text("This rule leaves out: the environment staging")
+    expect(page.get_by_role("dialog").locator("textarea")).to_have_value(
+        re.compile('q="opened", environment="staging"')
+    )
+    expect(page.get_by_role("dialog").locator("canvas")).to_be_visible()
+
+
+def test_long_name_of_a_facet_breaks_between_its_words(session, server):
+    export = logs_request(
+        {"web": [record("opened", attributes={"deployment.environment.name": name}) for name in "ab"]}
+    )
+    server.export(export, "long-facet")
+    summary = visit(session, tenant="long-facet").locator(".facets summary", has_text="deployment")
+
+    count_lines = """(summary) => [...summary.childNodes].filter((node) => node.data).map((text) => {
+        const range = new Range();
+        range.selectNode(text);
+        return range.getClientRects().length;
+    })"""
+    assert summary.evaluate(count_lines) == [1, 1, 1]
 
 
 @pytest.mark.parametrize(

@@ -32,6 +32,9 @@ def test_rule_is_added_previewed_and_saved(server: RunningServer, browser: Brows
         page.get_by_role("button", name="Add rule for user.email").click()
         expect(preview.get_by_role("listitem")).to_contain_text("Before <b>ada</b>@example.comAfter removed")
         assert violations(page) == []
+        page.once("dialog", lambda dialog: dialog.dismiss())
+        with page.expect_event("dialog"):
+            page.get_by_role("navigation", name="Pages").get_by_role("link", name="Traces").click()
         page.get_by_role("button", name="Save", exact=True).click()
 
         expect(page.get_by_role("region", name="Rules in force")).to_contain_text("drop user.emailSaved, line 1")

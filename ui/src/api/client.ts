@@ -69,6 +69,8 @@ export interface Outcome<T> {
   result?: T;
   error?: string;
   parameter?: string | undefined;
+  /** Of a response with an error. */
+  status?: number;
 }
 
 export async function sendJson<T>(method: string, path: string, body?: object): Promise<Outcome<T>> {
@@ -79,8 +81,9 @@ export async function sendJson<T>(method: string, path: string, body?: object): 
   // The native API has `detail`, and Alertmanager's has `message` or only a string.
   const { detail, message, parameter } = (json ?? {}) as { detail?: string; message?: string; parameter?: string };
   const reason = typeof json === "string" ? json : (detail ?? message);
-  if (!reason && response.status === 413) return { error: "a proxy refuses requests of this size; for nginx, raise client_max_body_size" };
-  return { error: reason || `the service responded with status ${response.status}`, parameter };
+  const { status } = response;
+  if (!reason && status === 413) return { error: "a proxy refuses requests of this size; for nginx, raise client_max_body_size", status };
+  return { error: reason || `the service responded with status ${status}`, parameter, status };
 }
 
 /** Send a request that changes something. Return undefined if the service cannot be reached. */

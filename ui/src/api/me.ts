@@ -4,7 +4,7 @@ import { computed, signal } from "@preact/signals";
 import { DEFAULT_TENANT, tenant } from "../state/tenant";
 import type { Me } from "./schemas";
 
-export type Action = "read" | "change_checks" | "change_dashboards" | "change_errors" | "change_links" | "change_rules" | "pin_traces" | "remove_hosts" | "enrol_agents" | "send_test_trace" | "read_privacy" | "manage_access" | "hand_over";
+export type Action = "read" | "change_checks" | "change_dashboards" | "change_errors" | "change_links" | "change_receivers" | "change_rules" | "change_slos" | "pin_traces" | "remove_hosts" | "enrol_agents" | "send_test_trace" | "read_privacy" | "manage_access" | "hand_over";
 
 export const ME_PATH = "/api/v1/me";
 

@@ -1402,6 +1402,8 @@ export type EnvironmentsAnswer = {
 
 export type ErrorAnswer = {
     group: ErrorGroup;
+    /** Filter for its spans. If `sources` has logs, it also finds its records. */
+    q: string;
     /** Stack trace of the latest exception. */
     stacktrace: string;
     /** Attributes of the sender of that stack trace. */

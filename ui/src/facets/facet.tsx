@@ -4,6 +4,7 @@ import { useState } from "preact/hooks";
 import { ANALYZE_PATH, type Analysis, MIN_PAUSE_MS, type Signal } from "../analyze/query";
 import { type QueryResult, useQuery } from "../api/query";
 import type { CountsAnswer } from "../api/schemas";
+import { withLineBreaks } from "../components/name";
 import { Placeholder } from "../components/placeholder";
 import { QueryContent } from "../components/query-content";
 import { joinConditions } from "../filter/conditions";
@@ -74,7 +75,7 @@ export function Facet({ signal, name, title = visibleText(name), selection, know
   };
   return (
     <details open={isOpen} onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
-      <summary>{title}</summary>
+      <summary>{withLineBreaks(title)}</summary>
       {isOpen && query.error && <p class="quiet">The values could not be counted{query.error.parameter === "group_by" ? `: ${query.error.detail}` : "."}</p>}
       {isOpen && !query.error && (
         <QueryContent query={query} placeholder={<Placeholder height={84} />} showsWarnings={false}>

@@ -1,9 +1,10 @@
 import { useMemo, useState } from "preact/hooks";
 
+import { isDenied, me } from "../api/me";
 import { useQuery } from "../api/query";
 import { servicesRequest } from "../api/requests";
 import type { ChecksAnswer, NodesAnswer, ServiceMap } from "../api/schemas";
-import type { MapNode, Services } from "../api/types";
+import type { MapNode, Metrics, Services } from "../api/types";
 import { type Option, OptionList, useOptionList } from "../components/option-list";
 import { tracePath } from "../filter/conditions";
 import { describeLength } from "../format";
@@ -32,10 +33,10 @@ const PAGE_PARTS = [
   { text: "Disk usage", description: "Settings", path: "/status" },
 ];
 
-/** A search field that runs actions, and leads to pages, services, databases, queues, hosts, checks and traces. */
+/** A search field that runs actions, and leads to pages, services, databases, queues, hosts, checks, metrics and traces. */
 export function Palette() {
   const [text, setText] = useState("");
-  const destinations = useDestinations(text !== "");
+  const destinations = useDestinations(text.trim());
   const matches = useMemo(() => findTargets(text.trim(), destinations), [text, destinations]);
   const optionList = useOptionList(matches.length, 0);
   const close = () => (paletteIsOpen.value = false);
@@ -81,12 +82,14 @@ export function Palette() {
 }
 
 /** Return everything that can be found. Long lists are loaded only when the user types. */
-function useDestinations(isSearching: boolean): readonly Target[] {
+function useDestinations(text: string): readonly Target[] {
+  const isSearching = text !== "";
   const once = { refetchOnUpdate: false };
   const services = useQuery<Services>(...servicesRequest(), once).data?.services;
   const peers = useQuery<ServiceMap>(isSearching ? "/api/v1/service-map" : "", range.value, once).data?.nodes;
   const hosts = useQuery<NodesAnswer>(isSearching ? "/api/v1/nodes" : "", { limit: MAX_ROWS }, once).data?.nodes;
   const checks = useQuery<ChecksAnswer>(isSearching ? "/api/v1/checks" : "", { limit: MAX_ROWS }, once).data?.checks;
+  const metrics = useQuery<Metrics>(isSearching ? "/api/v1/metrics" : "", { ...range.value, name: text.split(" ")[0] }, once).data?.metrics;
   const dashboards = useDashboardList().data?.dashboards;
   const views = useSavedViews().data?.views;
   const pages = availablePages.value;
@@ -108,8 +111,9 @@ function useDestinations(isSearching: boolean): readonly Target[] {
       ...(checks ?? []).map(({ name }) => ({ text: name, description: "Check", to: link("/checks", { check: name }) })),
       ...PAGE_PARTS.map(({ path, ...option }) => ({ ...option, to: link(path) })),
       ...actions(pages),
+      ...[...new Set(metrics?.map(({ name }) => name))].map((name) => ({ text: name, description: "Metric", to: link("/metric", { name }) })),
     ],
-    [pages, services, views, dashboards, peers, hosts, checks],
+    [pages, services, views, dashboards, peers, hosts, checks, metrics, me.value],
   );
 }
 
@@ -119,7 +123,7 @@ const FORMS = { rules: "alert rule", slos: "SLO", receivers: "receiver", checks:
 function actions(pages: readonly Page[]): Target[] {
   return [
     ...Object.entries(FORMS)
-      .filter(([name]) => pages.some((page) => page.name === name))
+      .filter(([name]) => pages.some((page) => page.name === name) && !isDenied(`change_${name as keyof typeof FORMS}`))
       .map(([name, noun]) => ({ text: `New ${noun}`, to: link(`/${name}`, { new: "1" }) })),
     ...Object.entries(THEMES).map(([name, text]) => ({ text: `${text} theme`, to: () => selectTheme(name as Theme) })),
     ...LIVE_RANGES.map((length) => ({ text: `Last ${describeLength(length)}`, to: () => selectLiveRange(length) })),

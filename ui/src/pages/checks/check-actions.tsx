@@ -67,7 +67,7 @@ function DeleteDialog({ name, close }: { name: string; close: () => void }) {
   return (
     <FormDialog title="Delete check" action="Delete" submit={submit} close={close}>
       <p>
-        Agents stop running <Name value={name} />, and its definition cannot be restored. To stop it for a while, pause it.
+        Agents stop running <Name value={name} />, and its definition and history cannot be restored. To stop it for a while, pause it.
       </p>
     </FormDialog>
   );

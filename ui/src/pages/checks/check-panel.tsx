@@ -67,7 +67,7 @@ export function CheckPanel({ name, check, meta }: Props) {
             <CheckHistory details={details} />
             <h3>Latest failures</h3>
             <Results results={details.failures} label="Failures" />
-            {details.failures.length === 0 && <p class="notice">No run has failed in this time range.</p>}
+            {details.failures.length === 0 && (details.uptime ?? 1) === 1 && <p class="notice">No run has failed in this time range.</p>}
           </>
         )}
       </QueryContent>

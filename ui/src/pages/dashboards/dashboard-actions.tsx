@@ -84,7 +84,7 @@ export function DashboardActions({ stored: { id, shipped, can_write }, autosave,
 }
 
 /** Why changes are not saved, with ways to keep or drop them. */
-export function SaveError({ autosave: { error, dashboard, change, discard } }: { autosave: Autosave }) {
+export function SaveError({ autosave: { error, hasConflict, dashboard, change, discard, overwrite } }: { autosave: Autosave }) {
   const [isCopying, setCopying] = useState(false);
   if (!error.value) return null;
   return (
@@ -97,8 +97,8 @@ export function SaveError({ autosave: { error, dashboard, change, discard } }: {
         <button type="button" onClick={() => void discard()}>
           Discard my changes
         </button>
-        <button type="button" onClick={() => void change({})}>
-          Try again
+        <button type="button" onClick={() => void (hasConflict.value ? overwrite() : change({}))}>
+          {hasConflict.value ? "Replace their changes" : "Try again"}
         </button>
       </p>
       {isCopying && <NewDashboardDialog original={dashboard.value} close={() => setCopying(false)} />}

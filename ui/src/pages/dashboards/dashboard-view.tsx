@@ -6,7 +6,7 @@ import { Loading } from "../../components/query-content";
 import { showToast } from "../../components/toast";
 import { askBeforeLeaving } from "../../state/location";
 import { useTitle } from "../../state/title";
-import { createAutosave } from "./autosave";
+import { createAutosave, latestAutosave } from "./autosave";
 import { DashboardActions, SaveError } from "./dashboard-actions";
 import { TEMPLATES } from "./editor/templates";
 import { ImportNotes } from "./import-notes";
@@ -34,8 +34,9 @@ export function DashboardView({ stored }: { stored: StoredDashboard }) {
 
   const setPanels = (panels: Panel[]) => autosave.change({ panels });
   const insert = (panel: Panel, index: number) => {
-    const current = autosave.dashboard.value.panels; // Undo runs after later changes
-    return setPanels(current.toSpliced(index, 0, { ...panel, id: freeId(current) }));
+    const { dashboard, change } = latestAutosave(stored.id); // Undo runs after later changes
+    const current = dashboard.value.panels;
+    return change({ panels: current.toSpliced(index, 0, { ...panel, id: freeId(current) }) });
   };
   const replace = (panel: Panel) => setPanels(panels.map((other) => (other.id === panel.id ? panel : other)));
   const append = async (panel: Panel) => {

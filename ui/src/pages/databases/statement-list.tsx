@@ -20,7 +20,7 @@ const ORDERS = [
 
 const COLUMNS: readonly Column<Statement>[] = [
   { title: "Statement", cell: (statement) => <StatementCell statement={statement} />, width: "auto" },
-  { ...RATE_COLUMN, priority: 2 },
+  { ...RATE_COLUMN, priority: 3 },
   {
     title: "Errors",
     cell: ({ q, error_ratio }) => <ErrorRateLink q={q} ratio={error_ratio} />,
@@ -53,7 +53,7 @@ const COLUMNS: readonly Column<Statement>[] = [
     ),
     sortValue: (statement) => statement.total_ns,
     width: 7.5,
-    priority: 2,
+    priority: 3,
   },
 ];
 

@@ -15,11 +15,17 @@ export const errorsRevision = signal("");
 
 export const errorPath = (id: string): string => `/api/v1/errors/${encodeURIComponent(id)}`;
 
-async function change(group: ErrorGroup, action: Action, undo?: () => unknown): Promise<void> {
-  const { error } = await sendJson("POST", `${errorPath(group.id)}/${action}`);
-  if (error) return showToast(`Cannot ${action} the error: ${error}`, { isError: true });
+async function send(group: ErrorGroup, action: Action, query = ""): Promise<boolean> {
+  const { error } = await sendJson("POST", `${errorPath(group.id)}/${action}${query}`);
+  if (error) showToast(`Cannot ${action} the error: ${error}`, { isError: true });
   errorsRevision.value = String(performance.now());
-  showToast(`${group.type || "The error"} is ${RESULTS[action]}`, undo && { undo });
+  return !error;
+}
+
+async function change(group: ErrorGroup, action: Action): Promise<void> {
+  // A regression is an error that was resolved before its latest exception.
+  const undo = () => (group.is_regression ? send(group, "resolve", `?at=${group.changed}`) : send(group, RESTORING[group.state]));
+  if (await send(group, action)) showToast(`${group.type || "The error"} is ${RESULTS[action]}`, { undo });
 }
 
 /** The buttons that change the state of an error. */
@@ -30,7 +36,7 @@ export function ErrorActions({ group, isInMenu = false }: { group: ErrorGroup; i
       class={isMain && !isInMenu ? "main" : undefined}
       disabled={isDenied("change_errors")}
       title={isDenied("change_errors") ? describeRequirement(`${action} errors`) : title}
-      onClick={() => void change(group, action, () => change(group, RESTORING[group.state]))}
+      onClick={() => void change(group, action)}
     >
       {text}
     </button>

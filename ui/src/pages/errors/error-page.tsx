@@ -14,7 +14,7 @@ import { PlaceholderRows } from "../../components/placeholder";
 import { QueryContent } from "../../components/query-content";
 import { ServiceLink } from "../../components/service-link";
 import { type Column, Table } from "../../components/table";
-import { joinConditions, spanFilter } from "../../filter/conditions";
+import { spanFilter } from "../../filter/conditions";
 import { formatCount, formatDuration, formatTime } from "../../format";
 import { StackTrace } from "../../links/linked-value";
 import { PageActions, PageState } from "../../shell/slots";
@@ -54,14 +54,11 @@ export function ErrorPage({ id }: { id: string }) {
 }
 
 function ErrorDetails({ answer }: { answer: ErrorAnswer }) {
-  const { group, stacktrace, step_ns } = answer;
+  const { group, q, stacktrace, step_ns } = answer;
   const { values, ...axis } = useMemo(() => countPerStep(group, step_ns, rangeBounds()), [answer]);
   const { releases } = useReleases([group.service]);
   const firstSeenById = useFirstSeen([group]);
-  const operations = `operation in (${group.operations.map((operation) => JSON.stringify(operation)).join(", ")})`;
-  const failures = `service = ${JSON.stringify(group.service)} and ${operations} and status = error`;
-  // Python's log handler leaves out the module of a type.
-  const records = joinConditions([spanFilter(group.service), group.type && JSON.stringify(group.type.split(".").at(-1))]);
+  const records = group.sources.includes("logs") ? { q } : { q: spanFilter(group.service), traces: q };
   const isOnSpans = group.sources.includes("spans");
   const actions = <ErrorActions group={group} />;
   return (
@@ -84,12 +81,8 @@ function ErrorDetails({ answer }: { answer: ErrorAnswer }) {
             isCount
             releases={releases}
             series={[{ name: "exceptions", values, colour: ERROR_COLOUR }]}
-            panel={
-              isOnSpans
-                ? { type: "latency", measure: "errors", service: group.service, q: operations, spans: "all" }
-                : { type: "logs", q: records, display: "counts" }
-            }
-            {...(isOnSpans && { traces: failures })}
+            panel={isOnSpans ? { type: "analyze", q } : { type: "logs", q, display: "counts" }}
+            {...(isOnSpans && { traces: q })}
             onSelect={selectTimeRange}
           />
           {stacktrace && (
@@ -109,7 +102,7 @@ function ErrorDetails({ answer }: { answer: ErrorAnswer }) {
               detail={<FirstSeenTime group={group} firstSeenById={firstSeenById} />}
             />
           </div>
-          <Card title="Origin" actions={<a href={link("/logs", isOnSpans ? { q: spanFilter(group.service), traces: failures } : { q: records })}>Show logs</a>}>
+          <Card title="Origin" actions={<a href={link("/logs", records)}>Show logs</a>}>
             <dl>
               <dt>Service</dt>
               <dd>
@@ -125,7 +118,7 @@ function ErrorDetails({ answer }: { answer: ErrorAnswer }) {
             </dl>
           </Card>
           {group.traces.length > 0 && (
-            <Card title="Latest traces" actions={isOnSpans && <a href={link("/traces", { q: failures })}>All failed traces</a>} isFlush>
+            <Card title="Latest traces" actions={<a href={link("/traces", { q })}>All traces</a>} isFlush>
               <ExampleTraces group={group} ids={group.traces} caption="Latest traces" margin={LOG_MARGIN_NS} />
             </Card>
           )}

@@ -1,6 +1,5 @@
 import { expect, test, vi } from "vitest";
 
-import { countQuery } from "./promql";
 import { extractValues, withValues } from "../../filter/values";
 
 vi.mock("../../state/location", () => ({}));
@@ -22,15 +21,4 @@ test("a facet reads values in other spellings, and keeps the meaning of not", ()
   expect(withValues("a || b", "n", ["1"])).toBe("(a || b) and n = 1");
   expect(withValues("n = 1 and not found", "n", [])).toBe("not (found)");
   expect(withValues("not found", "n", ["1"])).toBe("not found and n = 1");
-});
-
-test.each([
-  ["", "", ""],
-  ['service = "cart" and severity >= error', '{service="cart", severity=~"fatal|error"}', ""],
-  ['service in ("a.b", "c") and severity = warn', '{service=~"a\\\\.b|c", severity="warn"}', ""],
-  ["timeout and severity > error", '{severity="fatal"}', "timeout"],
-  ["severity = critical", "", "severity = critical"],
-  ["severity > fatal", "", "severity > fatal"],
-])("the rule for %s counts what counters can, and names the rest", (filter, matchers, omitted) => {
-  expect(countQuery(filter)).toMatchObject({ query: `sum(increase(logs_records_total${matchers}[5m]))`, omitted });
 });

@@ -43,7 +43,7 @@ export function Tail({ selection }: { selection: Selection }) {
       <ExportItem run={() => downloadCsv("logs", recordRows(records))} />
       <div class="tools logs-summary">
         <p class="tools">
-          {isPaused || isHeld ? <Badge>Paused</Badge> : <Badge tone="good">Live</Badge>}
+          {isPaused || isHeld ? <Badge>Paused</Badge> : latest.error ? <Badge tone="warning">Interrupted</Badge> : <Badge tone="good">Live</Badge>}
           <strong>{plural(total, "record")}</strong>
           {total > records.length && <span class="quiet">showing the last {records.length}</span>}
           {latest.total > total && <span class="quiet">{latest.total - total} more appear when you leave the list</span>}

@@ -33,7 +33,9 @@ export function EmbeddedMap(props: Props) {
 
 function Excerpt({ map, range, around, cause, causeLabel = "Likely cause", ...props }: Props & { map: ServiceMap }) {
   const { graph: whole } = useProblems(map, range, { refetchOnUpdate: !range.to });
-  const graph = around ? selectAround(whole, cause ? [cause, ...around] : around, MAX_NODES) : whole;
+  const names = around && (cause ? [cause, ...around] : around);
+  const graph = names ? selectAround(whole, names, Infinity) : whole;
+  const part = names && { select: () => selectAround(graph, names, MAX_NODES) };
   if (!graph.nodes.length) return <p class="notice">No calls in this period.</p>;
-  return <StaticMap {...props} graph={graph} flags={new Map(cause ? [[cause, causeLabel]] : [])} />;
+  return <StaticMap {...props} {...part} graph={graph} flags={new Map(cause ? [[cause, causeLabel]] : [])} />;
 }

@@ -19,7 +19,7 @@ export interface Judged {
   slowdown?: Slowdown | undefined;
 }
 
-/** `isSilent` and `isDelayed` are only known where the list of services is loaded too. */
+/** `isSilent` and `isDelayed` come from the list of services. */
 export type GraphNode = MapNode & Judged & { severity?: Severity; isSilent?: boolean; isDelayed?: boolean };
 export type GraphEdge = MapEdge & Judged;
 
@@ -65,7 +65,11 @@ export function selectAround(graph: Graph, names: readonly string[], maxNodes: n
     .toSorted((first, second) => second.errors - first.errors || second.calls - first.calls)
     .map(endIds)
     .filter((ends) => ends.some((end) => named.has(end)));
-  const ids = new Set([...new Set([...named, ...neighbours.flat()])].slice(0, maxNodes));
+  return selectNodes(graph, new Set([...new Set([...named, ...neighbours.flat()])].slice(0, maxNodes)));
+}
+
+/** Return some nodes with all calls between them, because a missing arrow says that there is no call. */
+export function selectNodes(graph: Graph, ids: ReadonlySet<string>): Graph {
   return {
     nodes: graph.nodes.filter((node) => ids.has(nodeId(node))),
     edges: graph.edges.filter((edge) => endIds(edge).every((id) => ids.has(id))),

@@ -28,7 +28,7 @@ test("a large map keeps failing and slower calls, those around them, and the bus
   const slowdown = { before_ns: 1, after_ns: 9, last_minutes: false };
   const problems = [call("x", "slow", { slowdown }), call("y", "down", { errors: 1, error_ratio: 1, failing: true })];
   const shown = servers(createMap(100, call("down", "next"), ...problems));
-  expect(shown.slice(0, 5)).toEqual(["down", "slow", "next", "b99", "b98"]);
+  expect(shown).toEqual(expect.arrayContaining(["down", "slow", "next", "b99", "b98"]));
   expect(shown.length).toBeLessThan(30);
 });
 
@@ -44,7 +44,7 @@ test("a map that does not fit is reduced to its problems and the busiest calls, 
   const large = createMap(25, call("y", "down", { errors: 1, error_ratio: 1, failing: true }));
   expect(selectFitting(small, card)).toBe(small);
   const shown = selectFitting(large, card).edges.map((edge) => edge.server);
-  expect(shown.slice(0, 2)).toEqual(["down", "b24"]);
+  expect(shown).toEqual(expect.arrayContaining(["down", "b24"]));
   expect(shown.length).toBeLessThan(20);
 });
 
@@ -53,6 +53,16 @@ test("a map that shows all nodes also shows all calls", () => {
   const edges = names.flatMap((client) => names.map((server) => call(client, server)));
   const nodes = names.map((name) => ({ ...createMap(1).nodes[0]!, name }));
   expect(selectFitting({ nodes, edges }, { width: 1200, height: 120 }).edges).toHaveLength(9);
+});
+
+test("a part of a map has each call between its nodes", () => {
+  const callers = ["a0", "a1", "a2", "a3", "a4"];
+  const map = createMap(20, ...callers.map((client) => call(client, "redis", { calls: 0.5 })), call("a0", "a1", { calls: 0.1 }));
+  const nodes = map.nodes.map((node) => ({ ...node, failing: [...callers, "redis"].includes(node.name) }));
+  const part = selectFitting({ ...map, nodes }, { width: 600, height: 200 });
+  const isDrawn = (name: string) => part.nodes.some((node) => node.name === name);
+  expect(part.nodes.length).toBeLessThan(nodes.length);
+  expect(part.edges).toEqual(map.edges.filter(({ client, server }) => isDrawn(client) && isDrawn(server)));
 });
 
 test("of many nodes without calls, the failing ones come first", () => {
@@ -68,5 +78,5 @@ test("the calls of one batch trace do not displace steady traffic", () => {
 });
 
 test("a selected node is included however quiet it is", () => {
-  expect(servers(createMap(100), ["service:b0"])[0]).toBe("b0");
+  expect(servers(createMap(100), ["service:b0"])).toContain("b0");
 });

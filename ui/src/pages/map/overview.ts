@@ -1,5 +1,5 @@
 /** The part of a large map that is shown at first. */
-import { type Graph, type GraphEdge, endIds, nodeId } from "./graph";
+import { type Graph, type GraphEdge, endIds, nodeId, selectNodes } from "./graph";
 import { NARROW_WIDTH, layoutGraph, scaleToFit } from "./graph-layout";
 import type { Size } from "./layout";
 import { edgeTone, troubledNodes } from "./problems";
@@ -25,10 +25,7 @@ export function selectOverview(map: Graph, frame: Size, centre: readonly string[
 /** Return the whole map if its figures can be read in a frame, and otherwise a part that needs no scrolling. */
 export function selectFitting(map: Graph, frame: Size): Graph {
   if (map.nodes.length <= MAX_COMPLETE_NODES && scaleToFit(layoutGraph(map, frame), frame) >= FIGURES_SCALE) return map;
-  if (map.edges.length) {
-    const part = selectPart(map, frame, []);
-    return part.nodes.length < map.nodes.length ? part : map; // a picture with all nodes looks complete
-  }
+  if (map.edges.length) return selectPart(map, frame, []);
   const busiest = map.nodes.toSorted((a, b) => b.requests - a.requests);
   return { nodes: [...new Set([...troubledNodes(map.nodes), ...busiest])].slice(0, MAX_SEEDS), edges: [] };
 }
@@ -39,9 +36,7 @@ function selectPart(map: Graph, frame: Size, centre: readonly string[]): Graph {
   const ranked = [...new Set([...rankEdges(map.edges.filter(isCentral), centre), ...rankEdges(map.edges, troubled)])];
   let overview: Graph | undefined;
   for (const count of EDGE_COUNTS) {
-    const edges = ranked.slice(0, count);
-    const ids = new Set([...troubled, ...edges.flatMap(endIds)]);
-    const graph = { nodes: map.nodes.filter((node) => ids.has(nodeId(node))), edges };
+    const graph = selectNodes(map, new Set([...troubled, ...ranked.slice(0, count).flatMap(endIds)]));
     if (overview && scaleToFit(layoutGraph(graph, frame), frame) < READABLE_SCALE) break;
     overview = graph;
   }

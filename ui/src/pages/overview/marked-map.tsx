@@ -10,8 +10,9 @@ import { type Graph, withProblems } from "../map/graph";
 import { selectFitting } from "../map/overview";
 import { StaticMap } from "../map/static-map";
 import type { MapSlowdowns } from "../map/types";
+import { withMarks } from "../map/use-problems";
 import type { MarkedService } from "../services/marked-services";
-import { hasChanged, hasMark, hasStopped } from "../services/marks";
+import { hasChanged } from "../services/marks";
 
 const PAUSE_MS = 120_000;
 /** Up to so many services, the map is loaded again for each new one. A larger system may have new ones all the time. */
@@ -35,14 +36,14 @@ function Drawing({ map, services }: { map: ServiceMap; services: readonly Marked
   const query = useQuery<MapSlowdowns>(path, range.value, { minPauseMs: PAUSE_MS });
   const slowdowns = hasTrouble && !query.isLoading ? query.data : undefined;
   const graph = useMemo(
-    () => withServices(withProblems(map, slowdowns, nodeSeverity), services),
+    () => withMarks(withFigures(withProblems(map, slowdowns, nodeSeverity), services), services),
     [map, slowdowns, services, alertSummary.value],
   );
   return <StaticMap label="Map of the system" graph={graph} select={selectFitting} fillsHeight />;
 }
 
 /** Give the nodes of services the figures and the state that the table shows. */
-function withServices({ nodes, edges }: Graph, services: readonly MarkedService[]): Graph {
+function withFigures({ nodes, edges }: Graph, services: readonly MarkedService[]): Graph {
   const byName = new Map(services.map((row) => [row.service, row]));
   return {
     edges,
@@ -55,8 +56,7 @@ function withServices({ nodes, edges }: Graph, services: readonly MarkedService[
         failure: failure ?? undefined,
         slowdown: slowdown ?? undefined,
       };
-      const marks = { isSilent: hasStopped(row), isDelayed: hasMark(row, "delayed") };
-      return { ...node, rate, rate_until, requests, errors, latency_ns, ...state, ...marks };
+      return { ...node, rate, rate_until, requests, errors, latency_ns, ...state };
     }),
   };
 }

@@ -1,13 +1,15 @@
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useState } from "preact/hooks";
 
 import { type Outcome, sendJson } from "../../api/client";
 import type { PrivacyPreview, PrivacyRules } from "../../api/schemas";
 import { Card } from "../../components/card";
 import { showToast } from "../../components/toast";
 import { plural } from "../../format";
+import { askBeforeLeaving } from "../../state/location";
 import { AttributeName, describeCounts } from "./attributes";
 
 const PREVIEW_DELAY_MS = 700;
+const LEAVE_QUESTION = "Your changes of the rules are not saved. Leave this page and lose them?";
 const EXAMPLE = "# For example:\n- drop: user.id\n- ip_prefix: client.address\n- drop_spans: GET /health";
 
 /** A text, and the revision from which it was edited. */
@@ -26,6 +28,7 @@ export function Editor({ savedText, draft: { text, revision }, setDraft, reload 
   const [preview, setPreview] = useState<Outcome<PrivacyPreview> & { text?: string }>({});
   const [saving, setSaving] = useState<{ isRunning?: boolean; error?: string | undefined }>({});
   const isChanged = text !== savedText;
+  useLayoutEffect(() => (isChanged ? askBeforeLeaving(LEAVE_QUESTION) : undefined), [isChanged]);
   useEffect(() => {
     setSaving({});
     if (!isChanged) return setPreview({});

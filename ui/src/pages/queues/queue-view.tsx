@@ -76,7 +76,7 @@ function Summary({ queue }: { queue: Queue }) {
   const hasSpans = queue.producers.length + queue.consumers.length > 0;
   const { messages, metric, no_estimate } = queue.backlog;
   const total = (sides: readonly { calls: number }[]) => formatCount(sides.reduce((sum, { calls }) => sum + calls, 0));
-  const traces = hasSpans && no_estimate !== "temporary" && { href: link("/traces", { q, sort: "duration" }), detail: "Show traces" };
+  const traces = hasSpans && no_estimate !== "temporary" && { href: link("/traces", { q }), detail: "Show traces" };
   return (
     <div>
       <PageActions>
@@ -91,9 +91,9 @@ function Summary({ queue }: { queue: Queue }) {
       </p>
       <div class="tiles">
         <Tile label="Backlog" value={messages === null ? "–" : `${metric ? "" : "≈ "}${formatCount(messages)}`} />
-        <Tile label="Wait p95" value={formatDuration(queue.wait_ns.p95)} {...traces} />
+        <Tile label="Wait p95" value={formatDuration(queue.wait_ns.p95)} />
         <Tile label="Sent" value={total(queue.producers)} />
-        <Tile label="Received" value={total(queue.consumers)} />
+        <Tile label="Received" value={total(queue.consumers)} {...traces} />
       </div>
     </div>
   );

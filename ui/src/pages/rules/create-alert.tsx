@@ -1,9 +1,8 @@
 import { useQuery } from "../../api/query";
 import type { MetricPromqlAnswer } from "../../api/schemas";
 import type { PanelDraft, PanelOf } from "../dashboards/types";
-import { countQuery } from "../logs/promql";
 import { environment } from "../../state/environment";
-import { type Draft, NEW_RULE, draftOfRequests, draftsOfAnalysis, draftsOfQueries } from "./draft";
+import { type Draft, NEW_RULE, draftsOfAnalysis, draftsOfQueries, draftsOfSpans } from "./draft";
 import { RuleForm } from "./rule-form";
 
 /** The form for a new rule, filled in from a chart. */
@@ -25,19 +24,13 @@ export function CreateAlert({ panel, close }: { panel: PanelDraft; close: () => 
     }
     case "latency":
     case "heatmap": {
-      const { draft, omitted } = draftOfRequests({ ...panel, type: "latency" }, environment.value);
-      const note = omitted.length
-        ? `A rule measures all requests of a service or operation. It leaves out ${omitted.join(" and ")}.`
-        : "";
-      return <RuleForm initial={draft} note={note} close={close} />;
+      const drafts = draftsOfSpans({ ...panel, type: "latency" }, environment.value);
+      const note = "group_by" in panel && panel.group_by?.includes("|") ? "Of alternative attributes, a rule groups by the first." : "";
+      return <RuleForm initial={drafts[0]!} alternatives={drafts} note={note} close={close} />;
     }
     case "logs": {
-      const { omitted, ...rule } = countQuery(panel.q ?? "");
-      const ignored = [omitted, environment.value && `the environment ${environment.value}`].filter(Boolean).join(", and ");
-      const note =
-        ignored &&
-        `A rule selects logs only by service and severity. For any filter, define a count in the alerting file. This rule leaves out: ${ignored}`;
-      return <RuleForm initial={{ ...NEW_RULE, ...rule, measure: "promql" }} note={note} close={close} />;
+      const [draft] = draftsOfAnalysis({ signal: "logs", q: panel.q ?? "" }, environment.value);
+      return <RuleForm initial={{ ...draft!, name: "Log records in 5 minutes" }} close={close} />;
     }
     default:
       return <RuleForm initial={NEW_RULE} close={close} />;

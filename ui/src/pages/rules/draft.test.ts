@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 
-import { type Draft, NEW_RULE, draftOfRequests, draftsOfQueries, suggestThreshold } from "./draft";
+import { type Draft, NEW_RULE, draftsOfQueries, draftsOfSpans, suggestThreshold } from "./draft";
 
 test.each<[Partial<Draft>, (number | null)[][], number]>([
   [{ measure: "latency" }, [[0.074, 0.07, null, 4], [0.01]], 0.15],
@@ -13,25 +13,25 @@ test.each<[Partial<Draft>, (number | null)[][], number]>([
   expect(suggestThreshold({ ...NEW_RULE, ...keys }, series)).toBe(expected);
 });
 
-test("a chart of requests says what its rule leaves out", () => {
-  const { draft, omitted } = draftOfRequests({
-    service: "cart",
-    percentiles: [50, 99],
-    q: "a = 1",
-    group_by: "service",
-  });
-  expect([draft.measure, draft.service, draft.percentile, omitted]).toEqual([
-    "latency",
-    "cart",
-    99,
-    ["the filter a = 1"],
+test("a chart of all requests of a service becomes a rule on its rollups", () => {
+  expect(draftsOfSpans({ service: "cart", percentiles: [50, 99], group_by: "service" })).toMatchObject([
+    { measure: "latency", service: "cart", percentile: 99 },
   ]);
 });
 
-test("a chart by request becomes a rule for each request", () => {
-  const { draft, omitted } = draftOfRequests({ service: "cart", group_by: "operation", by: "request" }, "test");
+test.each<[Parameters<typeof draftsOfSpans>[0], string]>([
+  [{ q: "a = 1", percentiles: [99] }, 'measure="p99(duration)", q="a = 1", environment="test", spans="entry"'],
+  [{ measure: "errors", q: "a = 1 or b = 2" }, 'measure="rate", q="(a = 1 or b = 2) and status = error", environment="test", spans="entry"'],
+  [{ measure: "error_rate", service: "cart", spans: "all" }, 'measure="error_ratio", service="cart", environment="test"'],
+  [{ measure: "requests", group_by: "service, a|b" }, 'measure="rate", group_by="service,a", environment="test", spans="entry"'],
+  [{ measure: "sum", sum: "tokens", spans: "all" }, 'measure="sum(tokens)", environment="test"'],
+])("the rule for the chart %j keeps its selection", (panel, matchers) => {
+  expect(draftsOfSpans(panel, "test").map(({ query }) => query)).toEqual([`spanhouse_analyze{${matchers}, window="5m"}`]);
+});
 
-  expect(omitted).toEqual([]);
+test("a chart by request becomes a rule for each request", () => {
+  const draft = draftsOfSpans({ service: "cart", group_by: "operation", by: "request" }, "test")[0]!;
+
   expect(draft).toMatchObject({ name: "p95 latency of cart in test by request", measure: "promql", unit: "s" });
   expect(draft.query).toBe(
     "histogram_quantile(0.95, sum by (service, environment, request) " +

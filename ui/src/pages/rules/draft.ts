@@ -3,6 +3,7 @@ import { gaugeUnit } from "../../analyze/gauge";
 import { measureTitle } from "../../analyze/measures";
 import type { Severity } from "../../api/alert-summary";
 import type { Series } from "../../components/chart-series";
+import { joinConditions } from "../../filter/conditions";
 import type { PanelDraft, PanelOf } from "../dashboards/types";
 import { expandQuery } from "../dashboards/variables";
 
@@ -92,21 +93,21 @@ export function suggestThreshold(draft: Draft, series: readonly Series[]): numbe
   return Number((draft.measure === "error_rate" && !isLowerLimit ? Math.max(fallback, limit) : limit).toPrecision(2));
 }
 
-/** Return the rule for a chart of requests, and what the chart selects that a rule cannot. */
-export function draftOfRequests(panel: Partial<PanelOf<"latency">>, environment = ""): { draft: Draft; omitted: string[] } {
-  const { measure = "latency", service = "", operation = "", percentiles = [], q, spans, group_by = "", by } = panel;
-  const groups = group_by.split(",").map((name) => name.trim());
+/** Return the rules for a chart of spans. Rollups of requests have only services and operations, so others need an analysis. */
+export function draftsOfSpans(panel: Partial<PanelOf<"latency">>, environment = ""): Draft[] {
+  const { measure = "latency", service = "", operation = "", percentiles = [], q = "", spans = "entry", sum = "", group_by = "", by } = panel;
+  const groups = group_by.split(",").map((name) => name.replace(/\|.*/, "").trim());
   const namesRequests = by === "request" && (operation !== "" || groups.includes("operation"));
-  const ruleGroups = ["", "service", ...(namesRequests ? ["operation"] : [])];
+  const rollupGroups = ["", "service", ...(namesRequests ? ["operation"] : [])];
   const percentile = percentiles.includes(95) ? 95 : (percentiles.at(-1) ?? 95);
-  const omitted = [
-    measure === "sum" && `the sum of ${panel.sum}`,
-    q?.trim() && `the filter ${q}`,
-    spans === "all" && "spans that are not requests",
-    groups.some((name) => !ruleGroups.includes(name)) && `the groups by ${group_by}`,
-  ];
-  const draft: Draft = { ...NEW_RULE, measure: measure === "sum" ? "requests" : measure, service, environment, operation, percentile };
-  return { draft: namesRequests ? forEachRequest(draft) : draft, omitted: omitted.flatMap((text) => text || []) };
+  if (measure !== "sum" && !q.trim() && spans === "entry" && groups.every((name) => rollupGroups.includes(name))) {
+    const draft: Draft = { ...NEW_RULE, measure, service, environment, operation, percentile };
+    return [namesRequests ? forEachRequest(draft) : draft];
+  }
+  const sums = sum.split(",").map((name) => `sum(${name.trim()})`);
+  const measures = { latency: [`p${percentile}(duration)`], requests: ["rate"], errors: ["rate"], error_rate: ["error_ratio"], sum: sums }[measure];
+  const filter = measure === "errors" ? joinConditions([q, "status = error"]) : q;
+  return draftsOfAnalysis({ service, operation, spans, q: filter, group_by: groups.join(), measures }, environment);
 }
 
 /** Return a rule with an alert for each request, such as a route. Only PromQL has the names of requests. */

@@ -50,7 +50,7 @@ export function NoTraces({ filter, hints, freshness }: Props) {
     <div class="no-traces">
       {freshness === null ? (
         <p>
-          No traces have arrived yet. <a href={link("/")}>Services</a> shows how to send some.
+          No traces have arrived yet. See <a href={link("/start")}>how to send some</a>.
         </p>
       ) : (
         <>

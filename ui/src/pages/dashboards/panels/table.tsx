@@ -62,6 +62,7 @@ function ValueTable({ panel, title, data: { labels, headings, rows } }: ViewProp
     cell: (row) => row.labels[index] && <Name value={row.labels[index]} />,
     sortValue: (row) => row.labels[index]!,
     width: "auto",
+    length: (row) => row.labels[index]!.length,
   }));
   const valueColumns = headings.map((heading, index): Column<Row> => {
     const format = unitFormat(panel.queries[index]?.unit || panel.unit);
@@ -69,6 +70,7 @@ function ValueTable({ panel, title, data: { labels, headings, rows } }: ViewProp
       title: heading,
       cell: ({ values }) => (values[index] == null ? "–" : format(values[index])),
       sortValue: (row) => sortValue(row, index),
+      width: Math.max(6.75, 2.5 + heading.length / 2),
     };
   });
   return (
