@@ -266,7 +266,7 @@ def test_removed_panel_returns_after_the_dashboard_was_opened_again(session: Bro
     assert stored_panels(page, "title") == [("a",), ("b",)]
 
 
-def test_table_fits_its_columns_to_their_values_and_long_text_fades_out(session: BrowserSession) -> None:
+def test_table_fits_its_columns_to_their_values_and_long_text_has_a_shadow(session: BrowserSession) -> None:
     expr = (
         'label_replace(label_replace(vector(1), "a", "x", "", ""), "b", "checkout-7d9f8b6c5d-x2x9k.shop.svc", "", "")'
     )
@@ -275,7 +275,7 @@ def test_table_fits_its_columns_to_their_values_and_long_text_fades_out(session:
 
     expect(panel(page, "Pods")).to_contain_text("checkout")
     assert list_cut_texts(panel(page, "Pods").get_by_role("cell")) == []
-    expect(panel(page, "Notes").locator(".panel-scroll")).to_have_css("mask-image", re.compile("gradient"))
+    expect(panel(page, "Notes").locator(".panel-scroll")).to_have_css("background-image", re.compile("gradient"))
 
 
 def test_leaving_unsaved_changes_needs_a_confirmation(session: BrowserSession) -> None:

@@ -1,5 +1,6 @@
 import { useQuery } from "../../api/query";
 import type { MetricPromqlAnswer } from "../../api/schemas";
+import { serviceInFilter } from "../../filter/conditions";
 import type { PanelDraft, PanelOf } from "../dashboards/types";
 import { environment } from "../../state/environment";
 import { type Draft, NEW_RULE, draftsOfAnalysis, draftsOfQueries, draftsOfSpans } from "./draft";
@@ -29,8 +30,9 @@ export function CreateAlert({ panel, close }: { panel: PanelDraft; close: () => 
       return <RuleForm initial={drafts[0]!} alternatives={drafts} note={note} close={close} />;
     }
     case "logs": {
-      const [draft] = draftsOfAnalysis({ signal: "logs", q: panel.q ?? "" }, environment.value);
-      return <RuleForm initial={{ ...draft!, name: "Log records in 5 minutes" }} close={close} />;
+      const { q = "" } = panel;
+      const [draft] = draftsOfAnalysis({ signal: "logs", q }, environment.value);
+      return <RuleForm initial={{ ...draft!, name: `Logs of ${serviceInFilter(q) || "all services"} in 5 minutes` }} close={close} />;
     }
     default:
       return <RuleForm initial={NEW_RULE} close={close} />;
