@@ -263,7 +263,8 @@ def test_panels_show_records_counts_and_patterns_and_counts_become_a_rule(sessio
     expect(page.get_by_role("figure", name="Log records").locator("canvas")).to_be_visible()
 
     choose(page, "Menu of Log records", "Create alert")
-    query = f'spanhouse_analyze{{signal="logs", measure="count", q={json.dumps(q.replace("$service", "pay"))}, window="5m"}}'
+    expanded = json.dumps(q.replace("$service", "pay"))
+    query = f'spanhouse_analyze{{signal="logs", measure="count", q={expanded}, window="5m"}}'
     expect(page.get_by_role("dialog").locator("textarea")).to_have_value(query)
 
 

@@ -122,7 +122,9 @@ class Catalogue:
             definition = edit(stored.get(name))
             if name not in stored and len(stored) >= MAX_STORED_CHECKS:
                 raise EditRejected(f"the API stores at most {MAX_STORED_CHECKS:,} checks for a tenant; use checks_file")
-            record = definition and SharedRecord(self._stored.encode(tenant, name, definition), has_secrets(definition))
+            record = None
+            if definition:
+                record = SharedRecord(self._stored.encode(tenant, name, definition), has_secrets(definition))
             await (self._group.commit if self._group else self._write)({RecordKey(CHECK_KIND, tenant, name): record})
             return self._stored.by_tenant[tenant].get(name)
 
