@@ -1,6 +1,6 @@
 """Queries for a list of services or operations, and its comparison with the past."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 from functools import partial
 from typing import Any
@@ -115,6 +115,9 @@ class Listing:
         )
         judgements, _ = await run_both(self._judge(current), self._read_roles(self._select_listed()))
         entries = list(self._mark(current, previous, history, judgements))
+        if brief := {entry.key for entry in entries if "silent" in (entry.marks or ()) and entry.observation.is_brief}:
+            scripts = brief - await self._read_servers()
+            entries = list(self._mark(current, previous, history, judgements, scripts))
         return sorted(entries, key=self._rank)
 
     async def read_rows(self, omitted: str) -> ServiceMinutes | None:
@@ -151,13 +154,15 @@ class Listing:
         previous: Mapping[Key, Totals],
         history: Mapping[Key, History],
         judgements: Mapping[Key, Judgement],
+        scripts: Collection[Key] = (),
     ) -> Iterator[Entry]:
         starts = [row.first_seen for period in (current, previous, history) for row in period.values()]
         periods = Periods(oldest=min(starts, default=0), end=self._elapsed.end, step=self.steps.length)
         for key in dict.fromkeys([*current, *previous, *history]):
             judgement = judgements.get(key, Judgement())
             observation = Observation(current.get(key), previous.get(key), history.get(key), judgement)
-            marks = list(find_marks(observation, periods, can_be_silent=self.role_of(key) == "request"))
+            can_be_silent = self.role_of(key) == "request" and key not in scripts
+            marks = list(find_marks(observation, periods, can_be_silent=can_be_silent))
             if observation.current or marks:
                 yield Entry(key, observation, marks)
 
@@ -177,6 +182,13 @@ class Listing:
     async def _read_roles(self, red: RedSource) -> None:
         if self._subject.by != "service":
             self.roles = await read_operation_roles(self._context.reader, self._subject, red)
+
+    async def _read_servers(self) -> set[Key]:
+        """Return those that receive requests or messages. Unlike a script, they are not meant to end."""
+        red = self._select_listed()
+        sql = f"SELECT DISTINCT {self._subject.keys} FROM ({red.sql}\n) WHERE kind IN ('server', 'consumer')"
+        rows = await self._context.reader.cached_rows(RED_TABLES, sql, **red.parameters)
+        return {Key(row["key_name"], row["key_kind"]) for row in rows}
 
     def _select_listed(self) -> RedSource:
         """Select the rollups of all that a comparison can list, including those that have been silent for a day."""

@@ -63,11 +63,18 @@ class Observation:
     def last_seen(self) -> int:
         return max(period.last_seen for period in (self.current, self.previous, self.history) if period)
 
+    @property
+    def is_brief(self) -> bool:
+        """Whether its latest spans cover too little time to be steady traffic."""
+        earliest = self.previous or self.current or self
+        return self.last_seen - earliest.first_seen < MIN_SILENCE
+
 
 def find_marks(observation: Observation, periods: Periods, *, can_be_silent: bool = True) -> Iterator[Mark]:
     """Yield the marks of a service or operation, the worst first. Usual errors come last.
 
-    can_be_silent: False for calls and inner steps, which a healthy service may need only at its start.
+    can_be_silent: False for calls and inner steps, which a healthy service may need
+    only at its start, and for scripts.
     """
     failure, slowdown = observation.judgement
     if failure and not failure.usual:
@@ -101,18 +108,16 @@ def rank(observation: Observation, marks: list[Mark]) -> tuple[int, float]:
 
 def _is_silent(observation: Observation, periods: Periods) -> bool:
     silence = periods.end - observation.last_seen
-    lifetime = observation.last_seen - observation.first_seen
-    # Only steady traffic can stop. A script that sends for a short time has simply ended.
-    if min(silence, lifetime) < MIN_SILENCE:
+    if silence < MIN_SILENCE:
         return False
-    recent = [totals for totals in (observation.previous, observation.current) if totals]
-    if recent and (duration := recent[-1].last_seen - recent[0].first_seen) >= MIN_SILENCE:
-        spans = sum(totals.spans for totals in recent)
+    if recent := [totals for totals in (observation.previous, observation.current) if totals]:
+        spans, duration = sum(totals.spans for totals in recent), recent[-1].last_seen - recent[0].first_seen
         active_steps = sum(bool(requests) for totals in recent for requests in totals.requests_by_step)
         pause = duration / (active_steps - 1) - periods.step if active_steps > 1 else 0
-        return silence >= _PAUSES * pause and is_absence_significant(spans, duration, silence)
+        return silence >= _PAUSES * pause and is_absence_significant(spans, max(duration, MIN_SILENCE), silence)
     spans = observation.history.spans if observation.history else 0
-    return silence <= RECENT and spans >= _MIN_EARLIER_REQUESTS and is_absence_significant(spans, lifetime, silence)
+    duration = observation.last_seen - observation.first_seen
+    return silence <= RECENT and spans >= _MIN_EARLIER_REQUESTS and is_absence_significant(spans, duration, silence)
 
 
 def _is_new(observation: Observation, periods: Periods) -> bool:

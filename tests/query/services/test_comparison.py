@@ -7,7 +7,7 @@ import pytest
 from tests.query.service import fresh_tenant
 from tests.query.service_map.instances import Instance, Traffic
 from tests.support.clock import NOW
-from tests.support.spans import MILLISECOND, SECOND, SERVER, request, span
+from tests.support.spans import INTERNAL, MILLISECOND, SECOND, SERVER, request, span
 
 MINUTE = 60 * SECOND
 END = (NOW // MINUTE - 2) * MINUTE
@@ -123,16 +123,16 @@ def test_failing_services_are_sorted_by_their_failed_requests(service):
 @pytest.mark.slow
 @pytest.mark.parametrize("earlier_runs", [[], [-30], [-600]], ids=["once", "twice", "hours ago too"])
 def test_script_that_has_ended_is_not_silent(service, earlier_runs):
-    traffic, tenant = Traffic(), fresh_tenant()
-    for minute in [*earlier_runs, -10]:
-        traffic.requests(instance("script"), END + minute * MINUTE, 120)
-    for minute in range(-16, -10):
-        traffic.requests(instance("worker"), END + minute * MINUTE, 20)
-    service.feed(traffic.exports(), tenant=tenant)
+    def spans(kind, minutes, count):
+        return [span("run", kind=kind, start=END + minute * MINUTE) for minute in minutes for _ in range(count)]
+
+    tenant, script = fresh_tenant(), spans(INTERNAL, [*earlier_runs, -10], 120)
+    others = {"worker": spans(INTERNAL, range(-16, -10), 20), "crashed": spans(SERVER, [-10], 120)}
+    service.feed([request({"script": script, **others})], tenant=tenant)
 
     rows = list_services(service, tenant, COMPARED)
 
-    assert [name for name, row in rows.items() if "silent" in row["marks"]] == ["worker"]
+    assert {name for name, row in rows.items() if "silent" in row["marks"]} == {"worker", "crashed"}
 
 
 @pytest.mark.slow
