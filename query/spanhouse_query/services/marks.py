@@ -63,11 +63,18 @@ class Observation:
     def last_seen(self) -> int:
         return max(period.last_seen for period in (self.current, self.previous, self.history) if period)
 
+    @property
+    def is_brief(self) -> bool:
+        """Whether its latest spans cover too little time to be steady traffic."""
+        earliest = self.previous or self.current or self
+        return self.last_seen - earliest.first_seen < MIN_SILENCE
+
 
 def find_marks(observation: Observation, periods: Periods, *, can_be_silent: bool = True) -> Iterator[Mark]:
     """Yield the marks of a service or operation, the worst first. Usual errors come last.
 
-    can_be_silent: False for calls and inner steps, which a healthy service may need only at its start.
+    can_be_silent: False for calls and inner steps, which a healthy service may need
+    only at its start, and for scripts.
     """
     failure, slowdown = observation.judgement
     if failure and not failure.usual:
