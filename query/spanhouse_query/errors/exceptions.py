@@ -8,7 +8,8 @@ from spanhouse_query.errors.repetitions import FRAME_PATTERNS, build_is_record_r
 from spanhouse_query.filters import LOG, FilterError, parse_search
 from spanhouse_query.filters.compile import Condition
 from spanhouse_query.filters.condition import node_condition
-from spanhouse_query.filters.exception_events import has_exception_event
+from spanhouse_query.filters.exception_events import HAS_EXCEPTION, has_exception_event
+from spanhouse_query.filters.log_filter import LOGS_IN_RANGE
 from spanhouse_query.filters.related_spans import spans_with
 from spanhouse_query.filters.span_filter import SpanFilter, build_span_filter
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -129,5 +130,6 @@ async def _select_records(reader: Reader, spans: SpanFilter, q: str) -> Conditio
         record = await node_condition(reader, parse_search(q, LOG), q, LOG, prefix="record")
     except FilterError:  # it is about something that only spans have
         return Condition(has_matching_span, {})
-    lacks_span = f"({ids}) NOT IN ({spans_with(has_exception_event('1'), ids)})"
+    is_logged = has_exception_event(f"FROM logs PREWHERE {LOGS_IN_RANGE} AND {HAS_EXCEPTION}", "true")
+    lacks_span = f"({ids}) NOT IN ({spans_with(is_logged, ids)})"
     return Condition(f"{has_matching_span} OR ({lacks_span} AND ({record.sql}))", record.parameters)
