@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from functools import partial
 
 from spanhouse_runtime.durations import parse_duration_ns
-from spanhouse_runtime.units import DAY_NS, SECOND_NS
+from spanhouse_runtime.units import SECOND_NS
 
 from spanhouse_query.filters.ast import Calculation, CompareTerms, Operator, Term, Value
 from spanhouse_query.filters.durations import Duration, seconds_sql
@@ -18,13 +18,10 @@ from spanhouse_query.filters.nested_values import (
 )
 from spanhouse_query.filters.operation_names import compare_operation
 from spanhouse_query.filters.values import Bindings, number_of, value_of
-from spanhouse_query.store_access.time_range import DAYS_OF_LONG_SPANS, SPANS_IN_RANGE
+from spanhouse_query.store_access.time_range import SPANS_IN_RANGE
 
 EVENT_OFFSETS = "arrayMap(t -> t::Int64 - toUnixTimestamp64Nano(ts) - clock_offset, events.time)"
 _LISTS: dict[FieldName, str] = {**LIST_COLUMNS, "event_offset": EVENT_OFFSETS}
-FROM_TRACES = f"""FROM trace_index AS i WHERE tenant = {{tenant:String}}
-    AND day >= toDate(greatest(intDiv({{from:Int64}}, {DAY_NS}) - 1, 0)::UInt16)
-    AND (day <= toDate(least(intDiv({{to:Int64}}, {DAY_NS}) + 1, 65535)::UInt16) OR day IN ({DAYS_OF_LONG_SPANS}))"""
 # Expressions over the rows of a trace in `trace_index`.
 TRACE_FIELDS: dict[FieldName, str] = {
     "trace_duration": "greatest(toUnixTimestamp64Nano(max(ended)) - toUnixTimestamp64Nano(min(i.first)), 0)",
@@ -48,9 +45,13 @@ def operation(left: str, operator: Operator, right: str) -> str:
 
 
 class Comparisons:
-    """Translates comparisons in a filter to SQL conditions, and binds their values as parameters."""
+    """Translates comparisons in a filter to SQL conditions, and binds their values as parameters.
 
-    def __init__(self, bind: Bindings) -> None:
+    index_rows: SQL from `find_index_rows`.
+    """
+
+    def __init__(self, bind: Bindings, index_rows: str) -> None:
+        self._index_rows = index_rows
         self._bind = bind
 
     def field(self, name: FieldName, operator: Operator, value: Value) -> str:
@@ -63,7 +64,7 @@ class Comparisons:
             return f"arrayExists(x -> {operation('x', operator, bound)}, {_LISTS[name]})"
         if name in TRACE_FIELDS:
             condition = operation(TRACE_FIELDS[name], operator, bound)
-            return f"trace_id IN (SELECT trace_id {FROM_TRACES} GROUP BY trace_id HAVING {condition})"
+            return f"trace_id IN (SELECT trace_id {self._index_rows} GROUP BY trace_id HAVING {condition})"
         return _children(operator, bound)
 
     def field_in(self, name: FieldName, values: tuple[Value, ...]) -> str:

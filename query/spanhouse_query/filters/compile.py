@@ -42,6 +42,7 @@ from spanhouse_query.filters.text_search import (
     log_contains_text,
     resource_pattern,
 )
+from spanhouse_query.filters.trace_reach import INDEX_NEAR_RANGE
 from spanhouse_query.filters.values import EVENT_NAME, Bindings, number_of, value_of
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE
 
@@ -77,7 +78,7 @@ class StoredAttributes:
     has_lists: whether log records may have lists or maps.
     paths: those of `nested_attributes` whose key may be a path into a map.
     exception_events: SQL from `find_exception_events`. The condition then needs {from} and {to}.
-    spans_of_traces: SQL for the spans that `root.` and `trace.` refer to.
+    spans_of_traces: SQL for the spans that `root.` and `trace.` refer to. index_rows: for the fields of whole traces.
     is_request: SQL for `kind = request`. stand_ins: by workload, the sidecars whose spans stand for it.
     """
 
@@ -90,6 +91,7 @@ class StoredAttributes:
     paths: Set[Attribute] = frozenset()
     exception_events: str | None = None
     spans_of_traces: str = SPANS_IN_RANGE
+    index_rows: str = INDEX_NEAR_RANGE
     is_request: str = _FALSE
     stand_ins: Mapping[str, Sequence[str]] = dataclass_field(default_factory=dict)
 
@@ -119,7 +121,7 @@ class _Compiler:
         self._attributes = attributes
         self._subject = subject
         self._search = search
-        self._compare = Comparisons(bind)
+        self._compare = Comparisons(bind, attributes.index_rows)
 
     def compile(self, node: Node) -> str:
         sql = self._node(node)

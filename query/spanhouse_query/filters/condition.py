@@ -23,6 +23,7 @@ from spanhouse_query.filters.ast import (
     names_in,
     walk,
 )
+from spanhouse_query.filters.comparisons import TRACE_FIELDS
 from spanhouse_query.filters.compile import ATTRIBUTE_MAPS, SERVICE_NAME, Condition, StoredAttributes, compile_filter
 from spanhouse_query.filters.exception_events import asks_for_exception, find_exception_events
 from spanhouse_query.filters.grammar import parse
@@ -33,7 +34,7 @@ from spanhouse_query.filters.nested_values import NESTED_TYPES, parent_keys
 from spanhouse_query.filters.search import Search
 from spanhouse_query.filters.subject import LOG, SPAN, Subject
 from spanhouse_query.filters.text_search import in_resource_sql, resource_pattern
-from spanhouse_query.filters.trace_reach import find_reach
+from spanhouse_query.filters.trace_reach import find_index_rows, find_reach
 from spanhouse_query.filters.values import Bindings
 from spanhouse_query.filters.word_index import find_requirements, has_rare_token, narrow_search
 from spanhouse_query.http_api.problems import invalid_parameter
@@ -120,6 +121,8 @@ async def node_condition(
     if span_range and (owners := {part.owner for part in walk(node) if isinstance(part, InTrace) and part.owner}):
         reach = await find_reach(reader, span_range, only_roots=owners == {"root"})
         stored = replace(stored, spans_of_traces=reach)
+    if span_range and any(Field(name) in names_in(node) for name in TRACE_FIELDS):
+        stored = replace(stored, index_rows=await find_index_rows(reader, span_range))
     if subject is SPAN:
         return await _span_condition(reader, node, stored, span_range or reader.time_range, prefix)
     if indexed_records is None:

@@ -35,7 +35,7 @@ _MEASURES = """
 _HAVING = "duration_ns >= {min_duration:Int64} AND duration_ns <= {max_duration:Int64}"
 
 
-def summaries_sql(in_days: str = _IN_DAYS) -> str:
+def summaries_sql() -> str:
     return f"""
 SELECT {_MEASURES},
     trace_id,
@@ -44,7 +44,7 @@ SELECT {_MEASURES},
     min(i.root) AS root,
     groupUniqArrayArray(i.services) AS services
 FROM trace_index AS i
-PREWHERE {in_days} AND {TRACE_ID_IN}
+PREWHERE {_IN_DAYS} AND {TRACE_ID_IN}
 GROUP BY trace_id
 HAVING {_HAVING}
 """
@@ -120,14 +120,14 @@ async def read_summaries(
     """Return the summaries of traces by trace id. Traces whose duration is out of range are left out."""
     if not ids:
         return {}
-    sql, parameters = summaries_sql(_in_days(reader, time_range)), _index_parameters(time_range, durations)
+    sql, parameters = summaries_sql(), _index_parameters(time_range, durations) | {"last_day": _MAX_DAY}
     rows = await reader.rows(sql, parameters, trace_ids=bind_trace_ids(ids))
-    # A workflow has spans on the days between its start and its end.
-    first, end = parameters["first_day"] * DAY_NS, (parameters["last_day"] + 1) * DAY_NS
-    partial = {row["trace_id"] for row in rows if not first <= row["start"] <= end - row["duration_ns"]}
+    # A workflow has spans on the days since its start, and a message can have waited for days.
+    first = parameters["first_day"] * DAY_NS
+    partial = {row["trace_id"] for row in rows if row["start"] < first or row["root"]["missing"]}
     if partial:
         rows = [row for row in rows if row["trace_id"] not in partial]
-        rows += await reader.rows(sql, parameters, first_day=0, last_day=_MAX_DAY, trace_ids=sorted(partial))
+        rows += await reader.rows(sql, parameters, first_day=0, trace_ids=sorted(partial))
     return {summary.trace_id: summary for summary in (_summary(**row) for row in rows)}
 
 

@@ -63,3 +63,11 @@ def test_too_many_traces_are_selected_by_their_minutes(get, monkeypatch):
     monkeypatch.setattr("spanhouse_query.filters.trace_reach._MAX_TRACES", 1)
 
     assert groups(get("analyze", q='root.customer = "acme"', group_by="operation")) == {*AGES, "long root"}
+
+
+def test_trace_has_its_root_and_size_in_conditions_and_results(get):
+    traces = get("traces", q=f"trace.duration > {2 * DAY_NS}ns")["traces"]
+
+    assert [(trace["root_operation"], trace["root_missing"], trace["spans"]) for trace in traces] == [
+        ("root", False, 2)
+    ]

@@ -3,8 +3,9 @@
 from collections.abc import Sequence
 
 from spanhouse_query.filters.ast import Attribute, Field
-from spanhouse_query.filters.comparisons import EVENT_OFFSETS, FROM_TRACES, TRACE_FIELDS
+from spanhouse_query.filters.comparisons import EVENT_OFFSETS, TRACE_FIELDS
 from spanhouse_query.filters.exception_events import find_exception_events, is_exception_attribute
+from spanhouse_query.filters.trace_reach import find_index_rows
 from spanhouse_query.filters.values import Bindings, value_of
 from spanhouse_query.store_access.reader import WITHIN_SHARD, Reader
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange
@@ -23,7 +24,9 @@ class SpanValues:
 
     async def expressions(self, reader: Reader, time_range: TimeRange, names: Sequence[Field | Attribute]) -> list[str]:
         events = await find_exception_events(reader, time_range) if any(map(is_exception_attribute, names)) else None
-        return [self._expression(name, events) for name in names]
+        reads_index = any(Field(field) in names for field in TRACE_FIELDS)
+        index_rows = await find_index_rows(reader, time_range) if reads_index else ""
+        return [self._expression(name, events, index_rows) for name in names]
 
     def source(self, condition: str) -> str:
         """Return the text after FROM for the spans that satisfy a condition. More conditions can follow with AND."""
@@ -33,11 +36,11 @@ class SpanValues:
         condition = condition.replace(WITHIN_SHARD, "")
         return f"(SELECT * FROM spans_v2 WHERE {condition}) AS selected {' '.join(self._joins)} WHERE true"
 
-    def _expression(self, name: Field | Attribute, events: str | None) -> str:
+    def _expression(self, name: Field | Attribute, events: str | None, index_rows: str) -> str:
         match name:
             case Field(field) if field in TRACE_FIELDS:
                 letter = "i" if field == "trace_duration" else "s"
-                return self._join(f"concat('{letter}', {TRACE_FIELDS[field]})", FROM_TRACES)
+                return self._join(f"concat('{letter}', {TRACE_FIELDS[field]})", index_rows)
             case Field("children"):
                 children = self._join("count()", f"FROM spans_v2 WHERE {SPANS_IN_RANGE}", "parent_span_id")
                 return f"concat('i', {children})"
