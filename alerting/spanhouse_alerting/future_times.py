@@ -40,6 +40,7 @@ _PAST_EVENTS: Mapping[type, tuple[str, ...]] = {
         "quiet_since",
         "noticed_at",
         "began_at",
+        "repaired_at",
     ),
     Insight: ("at", "ended_at"),
     Notification: ("created_at", "finished_at", "attempts"),

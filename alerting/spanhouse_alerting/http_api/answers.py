@@ -185,15 +185,14 @@ class IncidentAnswer(Answer):
     status: Literal["firing", "acknowledged", "resolved"] = Field(
         description="Whether it lasts, and whether somebody works on it."
     )
-    recovering: bool = Field(description="Whether it is open, but no alert fires. It ends after five such minutes.")
+    recovering: bool = Field(description="Whether it is open, but its harm is over. It ends after its alerts.")
     severity: Severity = Field(description="The highest severity of its alerts.")
     title: str = Field(description="The problem in one line.")
     started: Time = Field(description="When its first alert fired, or its origin took an alert of another incident.")
     began: Time = Field(description="When its harm began, as far as that is known.")
+    repaired: Time | None = Field(description="When its harm ended; null while that lasts.")
     ended: Time | None = Field(description="When it was resolved; null while it is open.")
-    resolution: Resolution | None = Field(
-        None, description="That of its last alert, once none fires. In lists, null from an hour after that."
-    )
+    resolution: Resolution | None = Field(None, description="That of the last alert of its harm, once none fires.")
     ending: str = Field("", description="The resolution in words, unless it is a recovery.")
     origins: list[str] = Field(description="The nodes at which its harm begins; empty if the calls do not show that.")
     alerts: int = Field(description="Number of its alerts.")

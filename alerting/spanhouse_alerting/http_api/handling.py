@@ -26,7 +26,7 @@ def find_silenced(snapshot: Snapshot, incident: Incident) -> SilencedAnswer | No
     silences: dict[str, None] = {}
     ends = []
     for alert in [alert for alert in alerts if alert.state == "firing"] or alerts:
-        if not (ids := router.routing(alert.key, alert).silences.ids(index)):
+        if not (ids := router.find_mutes(alert, state, snapshot.now)[0]):
             return None
         silences |= dict.fromkeys(ids)
         ends.append(max(state[Silence][silence_id].ends_at for silence_id in ids))

@@ -28,11 +28,12 @@ from spanhouse_alerting.http_api.answers import (
 from spanhouse_alerting.http_api.handling import find_acknowledged, find_silenced
 from spanhouse_alerting.http_api.listing import MAX_VERSIONS, EnvironmentListParameters, list_records
 from spanhouse_alerting.http_api.notifications import notification_answer
+from spanhouse_alerting.incidents.case import fired_at
 from spanhouse_alerting.incidents.description import name_alert, one_line
 from spanhouse_alerting.incidents.examination import next_examination
 from spanhouse_alerting.incidents.incident import Incident, find_unlisted, nodes_of
 from spanhouse_alerting.records.acknowledgement import Acknowledgement
-from spanhouse_alerting.records.alert import ENDINGS, RESOLVED_RETENTION, SEVERITIES, Alert, last_resolution
+from spanhouse_alerting.records.alert import ENDINGS, RESOLVED_RETENTION, SEVERITIES, Alert
 from spanhouse_alerting.records.notification import Notification
 from spanhouse_alerting.service import Alerting
 from spanhouse_alerting.snapshots import Snapshot
@@ -104,7 +105,7 @@ async def get_incident(
         keys_of_shared = incident.shared_alerts[:_MAX_ALERTS] if incident.ended_at is None else ()
         shared = sorted(filter(None, map(snapshot.state[Alert].get, keys_of_shared)), key=alert_order)
         return IncidentDetailsAnswer(
-            incident=_incident_answer(snapshot, incident, latest),
+            incident=_incident_answer(snapshot, incident),
             alerts=[current_alert_answer(snapshot, alert) for alert in latest],
             shared_alerts=[current_alert_answer(snapshot, alert) for alert in shared],
             history=sorted(events, key=lambda event: event.at),
@@ -119,12 +120,13 @@ async def get_incident(
 def _collect_episodes(
     snapshot: Snapshot, incident: Incident, keys: Sequence[str], versions: Sequence[tuple[int, Alert]]
 ) -> list[Alert]:
-    """Return the last version of an alert for each time that it fired in an incident."""
+    """Return the last version of an alert for each time that it fired in an incident. It may have moved since."""
     current = snapshot.state[Alert]
     alerts = [alert for _, alert in versions]
     alerts += [current[key] for key in keys if key in current]
-    latest = {(alert.key, alert.fired_at): alert for alert in alerts if alert.incident == incident.id}
-    return list(latest.values())
+    episodes = {(alert.key, alert.fired_at) for alert in alerts if alert.incident == incident.id and alert.fired_at}
+    latest = {(alert.key, alert.fired_at): alert for alert in alerts}
+    return [alert for episode, alert in latest.items() if episode in episodes]
 
 
 def _collect_notifications(
@@ -172,12 +174,7 @@ def _incident_order(incident: Incident) -> tuple[int, int]:
     return -urgency, -incident.started_at
 
 
-def _incident_answer(snapshot: Snapshot, incident: Incident, alerts: Iterable[Alert] = ()) -> IncidentAnswer:
-    """Describe an incident. alerts: its alerts, if the current state may no longer have them."""
-    resolution = None
-    if incident.recovered_at is not None:
-        alerts = alerts or filter(None, map(snapshot.state[Alert].get, incident.alerts))
-        resolution = last_resolution(alert for alert in alerts if alert.incident == incident.id)
+def _incident_answer(snapshot: Snapshot, incident: Incident) -> IncidentAnswer:
     acknowledgement = find_acknowledged(snapshot, incident)
     is_open = incident.ended_at is None
     retry_at = None
@@ -186,14 +183,15 @@ def _incident_answer(snapshot: Snapshot, incident: Incident, alerts: Iterable[Al
     return IncidentAnswer(
         id=incident.id,
         status="acknowledged" if acknowledgement and is_open else incident.status,
-        recovering=is_open and incident.recovered_at is not None,
+        recovering=is_open and incident.harm_end is not None,
         severity=incident.severity,
         title=incident.title,
         started=incident.started_at,
-        began=min(filter(None, (incident.began_at, incident.noticed_at, incident.started_at)), default=0),
+        began=incident.harm_start,
+        repaired=incident.harm_end,
         ended=incident.ended_at,
-        resolution=resolution,
-        ending=ENDINGS.get(resolution, ""),
+        resolution=incident.resolution,
+        ending=ENDINGS.get(incident.resolution, ""),
         origins=list(incident.origins),
         alerts=len(incident.alerts),
         services=list(incident.services),
@@ -243,11 +241,9 @@ def _alert_events(alerts: Iterable[Alert], versions: Sequence[tuple[int, Alert]]
     # Later versions have the figures of a later time in their summary.
     first_versions = {(alert.key, alert.fired_at): alert for _, alert in reversed(versions)}
     for alert in alerts:
-        if alert.fired_at is None:  # An alert that is pending again still has its incident.
-            continue
         summary = _summarize(first_versions.get((alert.key, alert.fired_at), alert))
         subject = f'The alert "{summary}"' if summary else name_alert(alert)
-        yield EventAnswer(at=alert.fired_at, type="fired", text=summary or f"{subject} fired")
+        yield EventAnswer(at=fired_at(alert), type="fired", text=summary or f"{subject} fired")
         if alert.resolved_at is not None:
             text = f"{subject} {alert.ending or 'resolved: recovered'}"
             yield EventAnswer(at=alert.resolved_at, type="resolved", text=text)

@@ -34,8 +34,8 @@ class Attachment:
     """Changes the open cases of one round."""
 
     def __init__(self, cases: Iterable[Case], graph: CallGraph, now: int) -> None:
-        self._cases = [case for case in cases if case.incident.ended_at is None]
-        self._cases.sort(key=lambda case: (case.is_tentative, case.incident.started_at, case.incident.id))
+        self._cases = [case for case in cases if case.incident.ended_at is None and not case.is_closed(now)]
+        self._cases.sort(key=lambda case: (case.is_tentative, *case.precedence))
         self._graph = graph
         self._now = now
         independent = {node for case in self._cases if not self._is_young(case) for node in case.incident.origins}

@@ -15,6 +15,7 @@ type Call = tuple[str, str]
 type Symptom = Literal["failing", "slower", "quieter"]
 
 _SYMPTOMS: dict[str, Symptom] = {"errors": "failing", "high-latency": "slower"}
+TRAFFIC_ALERTS = ("TrafficCollapsed", "ServiceSilent")
 
 
 @dataclass(frozen=True, slots=True)
@@ -175,6 +176,11 @@ class Reachability:
 
 def symptom_of(alert: Alert) -> Symptom | None:
     return _SYMPTOMS.get(alert.labels.get("type", ""))
+
+
+def harm_of(alert: Alert) -> Symptom | None:
+    """Return the kind of harm that an alert reports. Missing requests are one too, but lead to no origin."""
+    return "quieter" if alert.name in TRAFFIC_ALERTS else symptom_of(alert)
 
 
 def call_of(alert: Alert) -> Call | None:

@@ -2,6 +2,7 @@
 
 from collections.abc import Container, Iterable, Sequence
 from dataclasses import dataclass, field, replace
+from typing import NamedTuple
 
 from spanhouse_alerting.incidents.grouping import environments_of, nodes_of_alerts
 from spanhouse_alerting.incidents.incident import Incident, Note, NoteType
@@ -13,6 +14,18 @@ from spanhouse_alerting.records.state import TenantState
 _MAX_NOTES = 10
 
 
+class HarmTime(NamedTuple):
+    """amount: of failures, added seconds or missing requests. end: None while the harm lasts.
+
+    is_over: whether enough requests since its end prove the repair.
+    """
+
+    start: int
+    amount: float
+    end: int | None = None
+    is_over: bool = False
+
+
 @dataclass(slots=True)
 class Case:
     """An incident with its current alerts.
@@ -20,6 +33,7 @@ class Case:
     joined: those that were added in this round.
     is_new: whether the incident is not stored yet.
     has_changed: whether its description must be written again.
+    harm: the last measurement, if it has found any.
     """
 
     incident: Incident
@@ -27,6 +41,7 @@ class Case:
     joined: list[Alert] = field(default_factory=list)
     is_new: bool = False
     has_changed: bool = False
+    harm: HarmTime | None = None
 
     @classmethod
     def open(cls, incident_id: str, alerts: Sequence[Alert]) -> Case:
@@ -45,6 +60,23 @@ class Case:
     def is_tentative(self) -> bool:
         """Whether it may still turn out to be a part of another incident."""
         return (self.is_new or self.incident.provisional_since is not None) and not self.incident.is_arranged
+
+    @property
+    def precedence(self) -> tuple[bool, int, str]:
+        """The order in which incidents take an alert: those whose harm lasts, and then the oldest."""
+        return self.incident.repaired_at is not None, self.incident.started_at, self.incident.id
+
+    @property
+    def harm_alerts(self) -> list[Alert]:
+        """The alerts that tell its story. Those of error budgets only repeat an outage, for hours after its end."""
+        alerts = [alert for alert in self.alerts if not is_budget_alert(alert)]
+        return alerts if alerts or self.incident.repaired_at else self.alerts
+
+    def is_closed(self, now: int) -> bool:
+        """Return whether its story is complete, and only an error budget keeps it open."""
+        closes_at, alerts = self.incident.closes_at, self.harm_alerts
+        is_quiet = closes_at is not None and closes_at <= now and all(alert.state != "firing" for alert in alerts)
+        return is_quiet and len(alerts) < len(self.alerts)
 
     def add(self, alerts: Sequence[Alert]) -> None:
         if alerts:
@@ -122,6 +154,10 @@ def choose_id(alert: Alert, state: TenantState, taken: Container[str] = ()) -> s
     while incident_id in state[Incident] or incident_id in taken:
         incident_id = fingerprint({alert.key: incident_id})[:12]
     return incident_id
+
+
+def is_budget_alert(alert: Alert) -> bool:
+    return "slo" in alert.labels
 
 
 def fired_at(alert: Alert) -> int:

@@ -22,7 +22,7 @@ from spanhouse_query.interface.services import read_recent_ownership, read_relea
 from spanhouse_query.interface.tenant_data import RequestContext, TimeRange
 from spanhouse_runtime.units import HOUR_NS, MILLISECOND_NS, MINUTE_MS, MINUTE_NS
 
-from spanhouse_alerting.incidents.call_graph import CallGraph, Reachability, call_of
+from spanhouse_alerting.incidents.call_graph import TRAFFIC_ALERTS, CallGraph, Reachability, call_of
 from spanhouse_alerting.incidents.case import Case
 from spanhouse_alerting.incidents.evidence import MAX_ITEMS, summarize
 from spanhouse_alerting.incidents.first_cause import estimate_cause, rank_nodes
@@ -36,7 +36,6 @@ _MAX_WINDOW = 15 * MINUTE_NS
 """How far back the onset of a problem is searched."""
 _NEW_FOR = 30 * MINUTE_MS
 """How long before the first alert a release or a call counts as new."""
-_TRAFFIC_ALERTS = ("TrafficCollapsed", "ServiceSilent")
 
 
 def find_first_cause(
@@ -77,7 +76,7 @@ async def find_cause(
 
     other_nodes: those of the other open incidents.
     """
-    alerts, origins = case.alerts, case.incident.origins
+    alerts, origins = case.harm_alerts, case.incident.origins
     nodes = {*case.incident.services, *origins}
     services = _select_services(nodes, graph, other_nodes)
     environment = await _select_environment(context, alerts, services)
@@ -104,7 +103,7 @@ async def find_cause(
 def _describe_lost_traffic(alerts: Sequence[Alert], graph: CallGraph) -> Cause | None:
     """Return the cause if requests are only missing where they enter the system. The remaining traces would mislead."""
     nodes = nodes_of_alerts(alerts)
-    if any(alert.name not in _TRAFFIC_ALERTS for alert in alerts) or graph.with_callers(nodes) - graph.peers - {*nodes}:
+    if any(alert.name not in TRAFFIC_ALERTS for alert in alerts) or graph.with_callers(nodes) - graph.peers - {*nodes}:
         return None
     if not graph.unreached.isdisjoint(nodes) or not nodes:
         return None
@@ -160,7 +159,7 @@ async def _explain_alerts(
     context: RequestContext, case: Case, period: Period, services: Set[str], environment: str | None
 ) -> Cause | None:
     """Compare the requests of services with their baseline, if possible from the moment at which they changed."""
-    alerts, onset = case.alerts, None
+    alerts, onset = case.harm_alerts, None
     types = {alert.labels.get("type") for alert in alerts}
     question = Question(
         period.recent,
@@ -173,7 +172,9 @@ async def _explain_alerts(
         environment=environment,
     )
     end = period.recent.end
-    from_onset = await begin_at_onset(context, question, TimeRange(end - _MAX_WINDOW, end))
+    # An earlier change belongs to another fault.
+    start = max(end - _MAX_WINDOW, ((case.incident.began_at or 0) - MINUTE_MS) * MILLISECOND_NS)
+    from_onset = await begin_at_onset(context, question, TimeRange(start, end))
     # A change after the first alert did not cause it, and its baseline would have the problem.
     if from_onset.window != question.window and from_onset.window.start <= case.incident.noticed_at * MILLISECOND_NS:
         question, onset = from_onset, from_onset.window.start // MILLISECOND_NS
@@ -213,7 +214,7 @@ def _find_uncalled_nodes(alerts: Sequence[Alert], graph: CallGraph) -> set[str]:
     failing_calls = graph.calls_with("failing")
     clients_of_failing_peers = {client for client, server in failing_calls if server in graph.peers}
     uncalled = {server for client, server in graph.calls_with("quieter") if client not in clients_of_failing_peers}
-    other_alerts = [alert for alert in alerts if alert.name not in _TRAFFIC_ALERTS]
+    other_alerts = [alert for alert in alerts if alert.name not in TRAFFIC_ALERTS]
     failing_servers = {server for _, server in failing_calls}
     return uncalled - failing_servers - set(nodes_of_alerts(other_alerts))
 

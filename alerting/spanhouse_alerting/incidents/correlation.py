@@ -8,7 +8,8 @@ A round works on cases, which are incidents together with their current alerts:
 4. It merges the cases with equal origins, and joins those without any to the cases that their labels or calls connect
    them with. If `checkout` alerts because of `payments`, its case thus joins that of `payments`, and is never stored.
 5. It moves the alerts that another origin now explains.
-6. It writes the title, severity and cause of each changed case, and ends those in which nothing fired for END_DELAY.
+6. It writes the title, severity and cause of each changed case, records when its harm began and ended, and ends it
+   once nothing has fired for END_DELAY.
 
 A round runs no query, so the graph may be older than an alert. A new incident is therefore provisional until the next
 graph has been read: it is not examined yet, and it joins others as a new alert would.
@@ -16,27 +17,29 @@ graph has been read: it is not examined yet, and it joins others as a new alert 
 The caller commits the resulting records. Times are in milliseconds.
 """
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 
 from spanhouse_runtime.units import MINUTE_MS
 
 from spanhouse_alerting.incidents.attachment import Attachment
-from spanhouse_alerting.incidents.call_graph import CallGraph, Harm, Reason, symptom_of
-from spanhouse_alerting.incidents.case import Case, choose_id, collect_cases, is_handled
-from spanhouse_alerting.incidents.error_budgets import find_outage, is_budget_alert
+from spanhouse_alerting.incidents.call_graph import CallGraph, Harm, Reason, Symptom, harm_of, symptom_of
+from spanhouse_alerting.incidents.case import Case, HarmTime, choose_id, collect_cases, is_budget_alert, is_handled
+from spanhouse_alerting.incidents.error_budgets import find_outage
 from spanhouse_alerting.incidents.examination import Examination, apply_outcome
 from spanhouse_alerting.incidents.grouping import Extent, connect, has_calls, nodes_of_alerts
-from spanhouse_alerting.incidents.incident import CAUSE_WAIT, Incident, nodes_of
+from spanhouse_alerting.incidents.incident import CAUSE_WAIT, END_DELAY, Incident, nodes_of
 from spanhouse_alerting.incidents.request import IncidentRequest
 from spanhouse_alerting.incidents.revision import describe_case
 from spanhouse_alerting.incidents.user_changes import apply_request
-from spanhouse_alerting.records.alert import Alert, fingerprint
+from spanhouse_alerting.records.alert import Alert, fingerprint, last_resolution
 from spanhouse_alerting.records.record import Record
 from spanhouse_alerting.records.state import TenantState
 
-END_DELAY = 5 * MINUTE_MS
+_ALERT_DELAY = 2 * MINUTE_MS
+"""How long after the end of some harm a rule can begin to report it."""
+_KINDS: tuple[Symptom, ...] = ("failing", "slower", "quieter")
 _FINAL_RESOLUTIONS = ("accepted", "retired", "host removed")
 """After these, an incident does not wait for a relapse."""
 _NAME_WINDOW = 5 * MINUTE_MS
@@ -59,12 +62,16 @@ def correlate(
     graph: CallGraph,
     examinations: Sequence[Examination] = (),
     update: GraphUpdate | None = None,
+    harm_times: Mapping[str, HarmTime] | None = None,
 ) -> list[Record]:
     """Return the incidents that have changed, the alerts that now belong to another one, and the finished requests.
 
     update: the attempt to read the graph that has ended since the last call.
+    harm_times: the last measurements, by the id of the incident.
     """
     cases, records = _update_cases(state, now, examinations)
+    for key, case in cases.items():
+        case.harm = harm_times.get(key) if harm_times else None
     for case in cases.values() if update else ():
         _compare_errors(case, graph, now)
     new_cases = _open_cases(cases, graph, state, now)
@@ -73,7 +80,9 @@ def correlate(
         is_overdue = update is not None and update.graph is None
         attachment = Attachment(cases.values(), graph, now)
         attachment.find_origins()
-        candidates = _omit_recovered(cases.values(), has_update=update is not None)
+        candidates = _omit_recovered(
+            [case for case in cases.values() if not case.is_closed(now)], has_update=update is not None
+        )
         _merge(candidates, graph.as_overdue() if is_overdue else graph, state, now)
         attachment.move_alerts(
             partial(_open_empty_case, cases, state, now), has_new_graph=bool(update and update.graph)
@@ -106,12 +115,12 @@ def _collect_changes(cases: dict[str, Case], graph: CallGraph, state: TenantStat
         if case.has_changed and case.alerts:
             describe_case(case, cases.values(), graph, now)
             records += [_assign(alert, key, cases, now) for alert in case.alerts if alert.incident != key]
-        incident = case.incident
         if case.is_new and not case.alerts:
             continue
-        if incident.ended_at is None:
-            incident = _track_recovery(case, now)
-        stored = state[Incident].get(incident.id)
+        if case.incident.ended_at is None:
+            case.incident = _track_recovery(case, now)
+            case.incident = _time_harm(case)
+        incident, stored = case.incident, state[Incident].get(key)
         if incident is not stored and incident != stored:
             records.append(incident)
     return records
@@ -119,16 +128,10 @@ def _collect_changes(cases: dict[str, Case], graph: CallGraph, state: TenantStat
 
 def next_correlation(state: TenantState, now: int) -> int | None:
     """Return when an incident ends, if no alert changes until then."""
-    open_incidents = (incident for incident in state[Incident].values() if incident.ended_at is None)
-    ends = [
-        _find_end(incident, incident.recovered_at) for incident in open_incidents if incident.recovered_at is not None
-    ]
+    firing = {alert.incident for alert in state[Alert].values() if alert.state == "firing"}
+    quiet = (incident for key, incident in state[Incident].items() if incident.ended_at is None and key not in firing)
+    ends = [incident.closes_at for incident in quiet if incident.closes_at is not None]
     return max(min(ends), now) if ends else None
-
-
-def _find_end(incident: Incident, recovered_at: int) -> int:
-    """Return when an incident without firing alerts ends. Alerts can outlast its origin, which shortens the wait."""
-    return max(recovered_at, min(recovered_at, incident.quiet_since or recovered_at) + END_DELAY)
 
 
 def _compare_errors(case: Case, graph: CallGraph, now: int) -> None:
@@ -156,7 +159,7 @@ def _open_cases(cases: dict[str, Case], graph: CallGraph, state: TenantState, no
     }
     if not unassigned:
         return []
-    for case in open_cases:
+    for case in (case for case in open_cases if not case.is_closed(now)):
         keys = [key for key in case.incident.alerts if key in unassigned]
         # The same alert of a caller can have another origin this time.
         case.add([unassigned.pop(key) for key in keys if not _needs_origin(unassigned[key], case.incident)])
@@ -183,8 +186,8 @@ def _forget_past_origins(case: Case, now: int) -> None:
     incident = case.incident
     if not incident.origins or incident.quiet_since is None or now < incident.quiet_since + END_DELAY:
         return
-    alerts = _list_current_alerts(case, now)
-    if any(alert.state == "firing" for alert in alerts) and not any(map(symptom_of, alerts)):
+    is_firing = any(alert.state == "firing" for alert in case.harm_alerts)
+    if is_firing and not any(map(symptom_of, _list_current_alerts(case, now))):
         case.incident, case.has_changed = replace(incident, origins=(), cause=None), True
 
 
@@ -232,9 +235,7 @@ def _merge(cases: Sequence[Case], graph: CallGraph, state: TenantState, now: int
     def is_established(case: Case) -> bool:
         return not case.is_new and (case.incident.provisional_since is None or case.incident.id in pinned)
 
-    open_cases.sort(
-        key=lambda case: (not is_established(case), case.is_new, case.incident.started_at, case.incident.id)
-    )
+    open_cases.sort(key=lambda case: (not is_established(case), case.is_new, *case.precedence))
     groups = connect(
         [_list_current_alerts(case, now) for case in open_cases],
         graph,
@@ -252,7 +253,15 @@ def _find_extent(case: Case, now: int) -> Extent:
     incident = case.incident
     alerts = _list_current_alerts(case, now) if incident.has_outlasted_origins else case.alerts
     is_old = not case.is_tentative and now - incident.last_alert_at > _HARM_WINDOW
-    return Extent(incident.origins, nodes_of_alerts(filter(symptom_of, alerts)), is_old)
+    kinds, end = set(map(harm_of, alerts)), case.harm.end if case.harm else incident.repaired_at
+    return Extent(
+        incident.origins,
+        nodes_of_alerts(filter(symptom_of, alerts)),
+        is_old,
+        kind=next((kind for kind in _KINDS if kind in kinds), None),
+        noticed_at=max((alert.active_at for alert in alerts if harm_of(alert)), default=0),
+        noticeable_until=end and end + _ALERT_DELAY,
+    )
 
 
 def _list_current_alerts(case: Case, now: int) -> list[Alert]:
@@ -293,19 +302,42 @@ def _assign(alert: Alert, incident_id: str, cases: dict[str, Case], now: int) ->
 
 
 def _track_recovery(case: Case, now: int) -> Incident:
-    """Return the incident with the time since which no alert fires, and ended if that is long enough."""
-    incident = case.incident
-    if any(alert.state == "firing" for alert in case.alerts):
-        return incident if incident.recovered_at is None else replace(incident, recovered_at=None)
-    ends = [alert.resolved_at or now for alert in case.alerts]
+    """Return the incident with the time since which no alert of its harm fires, and ended if that is long enough."""
+    incident, alerts = case.incident, case.harm_alerts
+    if any(alert.state == "firing" for alert in alerts):
+        return replace(incident, recovered_at=None, resolution=None) if incident.recovered_at else incident
+    ends = [alert.resolved_at or now for alert in alerts]
     if incident.recovered_at:  # The time must not move back when a resolved alert leaves the case.
         ends.append(incident.recovered_at)
-    recovered_at = max(ends, default=now)
-    if case.alerts and all(alert.resolution in _FINAL_RESOLUTIONS for alert in case.alerts):
-        return replace(incident, recovered_at=recovered_at, ended_at=recovered_at)
-    if incident.quiet_since and incident.recovered_at is None:  # An alert at the origin knows more than the graph.
-        own_ends = (alert.resolved_at or now for alert in case.alerts if _is_at_origin(alert, incident))
+    elif incident.quiet_since:  # An alert at the origin knows more than the graph.
+        own_ends = (alert.resolved_at or now for alert in alerts if _is_at_origin(alert, incident))
         incident = replace(incident, quiet_since=max([incident.quiet_since, *own_ends]))
-    if now >= (end := _find_end(incident, recovered_at)):
-        return replace(incident, recovered_at=recovered_at, ended_at=end)
-    return incident if recovered_at == incident.recovered_at else replace(incident, recovered_at=recovered_at)
+    resolution = last_resolution(alerts) or incident.resolution
+    incident = replace(incident, recovered_at=max(ends, default=now), resolution=resolution)
+    if case.alerts and all(alert.resolution in _FINAL_RESOLUTIONS for alert in case.alerts):
+        return replace(incident, ended_at=incident.recovered_at)
+    end = max([incident.closes_at or now, *(alert.resolved_at or now for alert in case.alerts)])
+    is_over = now >= end and all(alert.state != "firing" for alert in case.alerts)
+    return replace(incident, ended_at=end) if is_over else incident
+
+
+def _time_harm(case: Case) -> Incident:
+    """Return the incident with the beginning and the end of its harm. Alerts that say more than requests prevail."""
+    incident, harm, alerts = case.incident, case.harm, case.harm_alerts
+    if any(map(is_budget_alert, alerts)):
+        return incident
+    began_at, repaired_at = incident.began_at, incident.recovered_at
+    if harm is None:
+        repaired_at = repaired_at and (incident.repaired_at or repaired_at)
+    else:
+        if began_at is None or harm.start < began_at + MINUTE_MS:  # a later start is that of a relapse
+            began_at = harm.start
+        has_other_alerts = any(alert.state == "firing" and not harm_of(alert) for alert in alerts)
+        is_over = repaired_at is not None or (harm.is_over and not has_other_alerts)
+        has_relapsed = harm.end and any(alert.active_at > harm.end + _ALERT_DELAY for alert in filter(harm_of, alerts))
+        if harm.end and is_over and not has_relapsed:
+            repaired_at = min(harm.end, repaired_at or harm.end)
+            if incident.repaired_at is None and incident.cause:  # the last analysis had good requests too
+                incident = replace(incident, attempted_revision=None)
+    is_same = (began_at, repaired_at) == (incident.began_at, incident.repaired_at)
+    return incident if is_same else replace(incident, began_at=began_at, repaired_at=repaired_at)

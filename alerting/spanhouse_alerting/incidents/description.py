@@ -236,7 +236,8 @@ def _describe_exception(alert: Alert) -> str:
 
 def name_alert(alert: Alert) -> str:
     """Return a name such as "HighLatency of cart", without repeating a node that the alert's own name has."""
-    nodes = [node for node in nodes_of(alert.labels) if f" of {node} " not in f"{alert.name} "]
+    subjects = nodes_of(alert.labels) or _list_checks([alert])
+    nodes = [node for node in subjects if f" of {node} " not in f"{alert.name} "]
     return f"{alert.name} of {', '.join(nodes)}" if nodes else alert.name
 
 

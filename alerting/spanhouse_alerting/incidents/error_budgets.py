@@ -7,15 +7,10 @@ from spanhouse_runtime.units import MINUTE_MS
 from spanhouse_alerting.incidents.call_graph import CallGraph, Reachability
 from spanhouse_alerting.incidents.case import Case
 from spanhouse_alerting.incidents.grouping import are_apart, environments_of
-from spanhouse_alerting.records.alert import Alert
 
 _REOPEN_WINDOW = 15 * MINUTE_MS
 # Alerts of other types, such as one about a certificate, say nothing about requests.
 _OUTAGE_TYPES = ("", "errors", "high-latency", "performance-degradation", "peer-down", "slo")
-
-
-def is_budget_alert(alert: Alert) -> bool:
-    return "slo" in alert.labels
 
 
 def find_outage(budget: Case, cases: Iterable[Case], graph: CallGraph, now: int) -> Case | None:

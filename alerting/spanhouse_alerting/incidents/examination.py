@@ -6,8 +6,8 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 
 import anyio
-from spanhouse_query.interface.tenant_data import RequestContext, TenantQueries
-from spanhouse_runtime.units import MINUTE_MS
+from spanhouse_query.interface.tenant_data import RequestContext, TenantQueries, TimeRange
+from spanhouse_runtime.units import MILLISECOND_NS, MINUTE_MS
 from spanhouse_storage import QueryTimeout
 
 from spanhouse_alerting.incidents.call_graph import CallGraph
@@ -29,6 +29,7 @@ _FIRST_RETRY = 15_000
 _MAX_RETRY = 5 * MINUTE_MS
 _SETTLING_TIME = 5 * MINUTE_MS
 """How long after its latest revision the cause of an incident is searched again."""
+_END_MARGIN = 10_000  # the end of the harm is an estimate
 _FREE_COST = 2000
 _PAUSE_PER_COST = 20
 
@@ -112,7 +113,10 @@ async def _examine_case(
 ) -> Outcome:
     incident = case.incident
     seconds = QUERY_SECONDS * 2 ** min(incident.failures, _MAX_DOUBLINGS)
-    period = Period.since(case.incident.noticed_at, incident.recovered_at or now)
+    period = Period.since(incident.noticed_at, incident.harm_end or now)
+    if incident.repaired_at:  # good requests would dilute the evidence
+        start, end = min(period.recent.start, incident.repaired_at * MILLISECOND_NS), incident.repaired_at + _END_MARGIN
+        period = replace(period, recent=TimeRange(start, end * MILLISECOND_NS))
     try:
         with limited_queries(queries, now, seconds) as context:
             cause = await find_cause(context, case, graph.of(incident.environments), period, other_nodes(case, cases))
@@ -141,13 +145,12 @@ def apply_outcome(case: Case, outcome: Outcome, examination: Examination, now: i
     else:
         incident = replace(incident, failures=0, examined_at=examination.at)
     has_moved = outcome.incident.origins and set(outcome.incident.origins).isdisjoint(incident.origins)
-    found = None if has_moved else outcome.cause
+    found = None if has_moved or outcome.incident.noticed_at != incident.noticed_at else outcome.cause
     # Traces may name another place than the origin, but only with clear evidence, and not against earlier traces.
     if found and cause and cause.node in incident.origins and found.node not in incident.origins:
         found = found if found.is_likely and not cause.is_from_traces else None
     if found and (cause is None or replaces(found, cause)):
         cause = replace(found, determined_at=examination.at)
-        incident = replace(incident, began_at=found.onset or incident.began_at)
     elif found and cause and found.node == cause.node:
         cause = replace(cause, changes=found.changes or cause.changes, new_edges=found.new_edges or cause.new_edges)
     is_requested = incident.attempted_revision is None and outcome.incident.attempted_revision is not None
@@ -165,6 +168,9 @@ def apply_outcome(case: Case, outcome: Outcome, examination: Examination, now: i
 
 def replaces(new: Cause, old: Cause) -> bool:
     """Return whether a cause is better than an earlier one. The evidence of a short fault leaves the compared range."""
+    if new.is_from_traces and old.is_from_traces:
+        has_fewer_traces = new.node == old.node and new.began_here < old.began_here
+        return new.is_likely > old.is_likely or (new.is_likely == old.is_likely and not has_fewer_traces)
     if new.is_from_traces or not old.has_evidence:
         return True
     if old.is_from_traces:

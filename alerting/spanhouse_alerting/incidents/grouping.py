@@ -34,11 +34,24 @@ def are_apart(environments: Set[str], others: Set[str]) -> bool:
 
 
 class Extent(NamedTuple):
-    """Where the harm of a group begins, and the nodes that it has reached. is_old: whether no alert has come lately."""
+    """Where the harm of a group begins, and the nodes that it has reached.
+
+    is_old: whether no alert has come lately.
+    kind: its worst kind of harm. noticed_at: when a rule last began to report harm.
+    noticeable_until: if the harm has ended, until when a rule can begin to report it.
+    """
 
     origins: Collection[str] = ()
     harmed: Collection[str] = ()
     is_old: bool = False
+    kind: Symptom | None = None
+    noticed_at: int = 0
+    noticeable_until: int | None = None
+
+    def is_followed_by(self, other: Extent) -> bool:
+        """Return whether another kind of harm has begun after the end of this one. The same kind is a relapse."""
+        is_later = self.noticeable_until is not None and self.noticeable_until < other.noticed_at
+        return is_later and self.kind is not None and other.kind not in (None, self.kind)
 
 
 class _Components:
@@ -102,7 +115,9 @@ class _Components:
         return bool(self._origins[known]) and not self._harmed[other] <= self._with_callers(self._origins[known])
 
     def _is_before_harm(self, index: int, other: int) -> bool:
-        """Return whether an old set without harm, such as of a full disk, would hide the outage in another."""
+        """Return whether a set would hide the outage in another, as that of an old full disk or a past fault would."""
+        if self._extents[index].is_followed_by(self._extents[other]):
+            return True
         has_harm = self._harmed[index] or self._origins[index]
         return self._extents[index].is_old and not has_harm and bool(self._harmed[other])
 

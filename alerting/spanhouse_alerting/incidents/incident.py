@@ -9,7 +9,7 @@ from spanhouse_query.interface.explanations import AttributeDifference, Evidence
 from spanhouse_query.interface.metric_sources import AGENT_JOB
 
 from spanhouse_alerting.host_metrics import HOST_ALERTS, name_host
-from spanhouse_alerting.records.alert import RESOLVED_RETENTION, SEVERITIES, Labels, Severity
+from spanhouse_alerting.records.alert import RESOLVED_RETENTION, SEVERITIES, Labels, Resolution, Severity
 from spanhouse_alerting.records.record import Record
 
 type Basis = Literal["failures", "latency", "path", "usage", "alerts"]
@@ -19,6 +19,7 @@ type NoteType = Literal["merged", "split", "analysis"]
 
 CAUSE_WAIT = 5000
 """How long a due notification waits for the call graph and the cause, after its incident was opened or revised."""
+END_DELAY = 5 * 60_000
 _MAX_UNLISTED = 30_000
 _RECENT = 5 * 60_000
 
@@ -177,10 +178,12 @@ class Incident(Record):
     suspects: other origins of its alerts that had no incident in the last graph.
     shared_alerts: fingerprints of the firing alerts of other incidents that its origins explain too.
     noticed_at: when its first alert became active, or its origin appeared.
-    began_at: when its harm began, if that is known.
+    began_at: when its harm began, if requests or calls show that.
+    repaired_at: when it ended, according to them or else to its alerts. None if it only has alerts of error budgets.
 
     alerts: fingerprints of all alerts that have belonged to it. services, environments: those that they name.
-    last_alert_at: when the latest of them began to fire. recovered_at: since when none of its alerts fires.
+    last_alert_at: when the latest of them began to fire.
+    recovered_at: since when no alert of its harm fires. resolution: that of the last one.
     merged_into: id of the incident that took over its alerts.
     is_arranged: whether its alerts stay together, as after a user has split or merged it.
     notes: the latest ones.
@@ -227,6 +230,8 @@ class Incident(Record):
     suspects: tuple[str, ...] = ()
     shared_alerts: tuple[str, ...] = ()
     began_at: int | None = None
+    repaired_at: int | None = None
+    resolution: Resolution | None = None
 
     @property
     def key(self) -> str:
@@ -235,6 +240,22 @@ class Incident(Record):
     @property
     def expires_at(self) -> int | None:
         return None if self.ended_at is None else self.ended_at + RESOLVED_RETENTION
+
+    @property
+    def harm_start(self) -> int:
+        onset = self.cause.onset if self.cause else None
+        return min(self.began_at or onset or self.noticed_at, self.noticed_at, self.started_at)
+
+    @property
+    def harm_end(self) -> int | None:
+        return self.repaired_at or self.recovered_at or self.ended_at
+
+    @property
+    def closes_at(self) -> int | None:
+        """Until when a relapse continues it. Alerts can outlast its origin, which shortens the wait."""
+        if (recovered_at := self.recovered_at) is None:
+            return None
+        return max(recovered_at, min(recovered_at, self.quiet_since or recovered_at) + END_DELAY)
 
     @property
     def awaits_examination(self) -> bool:

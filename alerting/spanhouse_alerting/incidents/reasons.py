@@ -146,6 +146,7 @@ async def _name_servers(reader: Reader, rows: Sequence[Mapping[str, Any]], windo
 def _parse_reason(row: Mapping[str, Any], call: Call, graph: CallGraph) -> Reason:
     client, server = call
     error = write_reason(row["type"], row["message"], row["root_cause"], row["stack_start"])
+    error = error if any(map(str.isalnum, error)) else ""  # all its words were masked
     obstacle = find_obstacle(f"{row['type']} {row['message']} {row['root_cause']}")
     # Many clients of databases report no status even if they get one.
     may_be_unanswered = server in graph.unreached or (server in graph.peers and (obstacle or not row["is_database"]))

@@ -4,7 +4,7 @@ from collections.abc import Collection, Sequence, Set
 from dataclasses import replace
 
 from spanhouse_alerting.incidents.call_graph import CallGraph, symptom_of
-from spanhouse_alerting.incidents.case import Case, fired_at
+from spanhouse_alerting.incidents.case import Case, fired_at, is_budget_alert
 from spanhouse_alerting.incidents.cause import find_first_cause
 from spanhouse_alerting.incidents.description import rate_severity, write_title
 from spanhouse_alerting.incidents.examination import other_nodes, replaces
@@ -19,7 +19,12 @@ _SYMPTOMS_OF_BASES = {"failures": "failing", "latency": "slower"}
 
 def describe_case(case: Case, cases: Collection[Case], graph: CallGraph, now: int) -> None:
     """Write the cause, title and severity of an incident. cases: all of them."""
-    alerts = sorted(case.alerts, key=lambda alert: (fired_at(alert), alert.key))
+    all_alerts = sorted(case.alerts, key=lambda alert: (fired_at(alert), alert.key))
+    keys = [*case.incident.alerts[-_MAX_PAST_ALERTS:], *(alert.key for alert in all_alerts)]
+    case.incident = replace(case.incident, alerts=tuple(dict.fromkeys(keys)))
+    alerts = sorted(case.harm_alerts, key=lambda alert: (fired_at(alert), alert.key))
+    if case.is_closed(now) or not alerts:
+        return
     if case.incident.has_outlasted_origins:
         alerts = [alert for alert in alerts if not (alert.state == "resolved" and symptom_of(alert))] or alerts
     environments, nodes = environments_of(alerts), nodes_of_alerts(alerts)
@@ -34,14 +39,13 @@ def describe_case(case: Case, cases: Collection[Case], graph: CallGraph, now: in
         cause = _choose_cause(cause, first, now)
     if cause:
         cause = replace(cause, callers=_list_callers(cause, alerts, graph))
-    past_and_present_keys = [*incident.alerts[-_MAX_PAST_ALERTS:], *(alert.key for alert in alerts)]
+    budget_alerts = list(filter(is_budget_alert, all_alerts))
     environment, shared = min(environments) if is_one_of_several else "", _list_shared_alerts(incident, cases)
     case.incident = replace(
         incident,
         title=write_title(alerts, cause, environment, incident.origins, shared),
-        severity=rate_severity(alerts, at_least=incident.severity),
-        alerts=tuple(dict.fromkeys(past_and_present_keys)),
-        services=tuple(nodes),
+        severity=rate_severity(alerts if incident.repaired_at else [*alerts, *budget_alerts], incident.severity),
+        services=tuple(nodes_of_alerts([*alerts, *budget_alerts])),
         environments=tuple(sorted(environments)),
         cause=cause,
     )
@@ -54,15 +58,17 @@ def _list_shared_alerts(incident: Incident, cases: Collection[Case]) -> list[Ale
 
 def _revise(case: Case, graph: CallGraph, now: int) -> None:
     """Ask for a new search if an alert has joined that the cause does not explain."""
-    if not case.joined:
-        return
     joined, cause = {id(alert) for alert in case.joined}, case.incident.cause
     earlier = [alert for alert in case.alerts if id(alert) not in joined]
-    known_nodes, unexplained = set(nodes_of_alerts(earlier)), case.joined
-    if cause and cause.has_evidence:
-        nodes = {cause.node, *known_nodes, *cause.callers, *graph.callers_of(cause.node, case.alerts)}
+    unexplained = [alert for alert in case.harm_alerts if id(alert) in joined]
+    if unexplained and cause and cause.has_evidence:
+        nodes = {cause.node, *nodes_of_alerts(earlier), *cause.callers, *graph.callers_of(cause.node, case.alerts)}
         symptoms = {None, _SYMPTOMS_OF_BASES.get(cause.basis), *map(symptom_of, earlier)}
-        unexplained = [alert for alert in case.joined if not _is_explained(alert, nodes, symptoms)]
+        unexplained = [alert for alert in unexplained if not _is_explained(alert, nodes, symptoms)]
+        failing_since = [alert.active_at for alert in unexplained if symptom_of(alert) == "failing"]
+        if failing_since and "failing" not in symptoms:  # the analysis of the slow time does not explain failures
+            began_at, noticed_at = case.incident.harm_start, min(failing_since)
+            case.incident = replace(case.incident, cause=None, began_at=began_at, noticed_at=noticed_at)
     if unexplained:
         case.revise(now)
 

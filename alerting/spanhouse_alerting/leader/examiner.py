@@ -9,6 +9,7 @@ from spanhouse_runtime.units import SECOND_MS
 from spanhouse_alerting.incidents.examination import Agenda, Examination, examine, next_examination, plan_examination
 from spanhouse_alerting.incidents.incident import Incident
 from spanhouse_alerting.leader.graph_cache import GraphCache
+from spanhouse_alerting.leader.harm_timer import HarmTimer
 from spanhouse_alerting.records.state import TenantState
 from spanhouse_alerting.runtime import Runtime
 
@@ -16,8 +17,8 @@ from spanhouse_alerting.runtime import Runtime
 class Examiner:
     """Runs at most one first attempt and one retry at a time, so that long retries do not delay new incidents.
 
-    Beside them, it keeps the call graph current. It stores nothing. An incident remains due until a round commits
-    its result, also for the next leader.
+    Beside them, it keeps the call graph and the times of harm current. It stores nothing. An incident remains due until
+    a round commits its result, also for the next leader.
     """
 
     def __init__(self, runtime: Runtime, tenant: str, on_result: Callable[[], None]) -> None:
@@ -26,9 +27,11 @@ class Examiner:
         self._on_result = on_result
         self._tasks: dict[bool, asyncio.Task[Examination]] = {}  # by whether it is a retry
         self.graphs = GraphCache(runtime, tenant, on_result)
+        self.harm = HarmTimer(runtime, tenant, on_result)
 
     def start_due(self, state: TenantState, now: int) -> None:
         self.graphs.start_due(state, now)
+        self.harm.start_due(state, now)
         for is_retry in (False, True):
             if is_retry not in self._tasks and (agenda := plan_examination(state, now, is_retry=is_retry)):
                 task = self._tasks[is_retry] = asyncio.create_task(self._examine(agenda, is_retry), name="examination")
@@ -44,7 +47,7 @@ class Examiner:
 
     async def wait(self, seconds: float | None = None) -> bool:
         """Wait for a result, and return whether there is one."""
-        tasks: list[asyncio.Task[object]] = [*self._tasks.values(), *filter(None, [self.graphs.task])]
+        tasks: list[asyncio.Task[object]] = [*self._tasks.values(), *filter(None, [self.graphs.task, self.harm.task])]
         if not tasks:
             return False
         done, _ = await asyncio.wait(tasks, timeout=seconds, return_when=asyncio.FIRST_COMPLETED)
@@ -52,7 +55,7 @@ class Examiner:
 
     async def stop(self) -> None:
         tasks, self._tasks = self._tasks, {}
-        await stop_tasks(*tasks.values(), *filter(None, [self.graphs.task]))
+        await stop_tasks(*tasks.values(), *filter(None, [self.graphs.task, self.harm.task]))
 
     async def _examine(self, agenda: Agenda, is_retry: bool) -> Examination:
         runtime, options = self._runtime, self._runtime.options

@@ -151,9 +151,10 @@ class TenantWorker:
         if is_overdue and not (update and update.graph and update.at >= now):
             update = GraphUpdate(now, None)
         records: list[Record] = []
+        harm_times = self._examiner.harm.take_times()
         if any(state[record_type] for record_type in (Alert, Incident, IncidentRequest)):
             graph = self._examiner.graphs.graph(now)
-            records = await to_thread.run_sync(correlate, state, now, graph, examinations, update)
+            records = await to_thread.run_sync(correlate, state, now, graph, examinations, update, harm_times)
         self._examiner.start_due(await to_thread.run_sync(state.updated, records) if records else state, now)
         return records
 

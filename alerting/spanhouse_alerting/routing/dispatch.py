@@ -29,6 +29,7 @@ from weakref import WeakKeyDictionary
 
 from spanhouse_storage.tenant import DEFAULT_TENANT
 
+from spanhouse_alerting.incidents.case import is_budget_alert
 from spanhouse_alerting.incidents.incident import Incident
 from spanhouse_alerting.records.acknowledgement import Acknowledgement
 from spanhouse_alerting.records.alert import Alert, fingerprint
@@ -188,7 +189,7 @@ def _notification(
         reason=reason,
         created_at=now,
         alerts=alerts,
-        title=incident.title if incident else "",
+        title=_write_title(incident, alerts) if incident else "",
         cause=incident.cause.summary_at(now) if incident and incident.cause else "",
         retry_interval=members[0].node.group_interval,
         changes=tuple(_change(member, group, now) for member in subjects),
@@ -258,17 +259,19 @@ def _reportable_since(member: Member, group: NotificationGroup | None, now: int)
 
 
 def _common_incident(alerts: Sequence[Alert], state: TenantState) -> Incident | None:
-    """Return the incident of all alerts, unless its title would present it as resolved while other alerts fire."""
-    incident = state[Incident].get(alerts[0].incident)
-    if incident is None or any(alert.incident != incident.id for alert in alerts):
-        return None
-    if any(alert.state == "firing" for alert in alerts):
-        return incident
-    for key in incident.alerts:
-        other = state[Alert].get(key)
-        if other and other.state == "firing" and other.incident == incident.id:
-            return None
-    return incident
+    is_common = all(alert.incident == alerts[0].incident for alert in alerts)
+    return state[Incident].get(alerts[0].incident) if is_common else None
+
+
+def _write_title(incident: Incident, alerts: Sequence[Alert]) -> str:
+    """Return the title of an incident. If the status of the alerts is not that of its harm, say so."""
+    firing = [alert for alert in alerts if alert.state == "firing"]
+    if firing and incident.repaired_at:
+        rest = "the error budget still burns" if any(map(is_budget_alert, firing)) else "alerts still fire"
+        return f'Recovered from "{incident.title}", but {rest}'
+    if firing or incident.harm_end:
+        return incident.title
+    return f'Some alerts of "{incident.title}"'
 
 
 def _reason(members: Sequence[Member], news: News) -> Reason:

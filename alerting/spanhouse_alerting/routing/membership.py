@@ -100,7 +100,7 @@ class Membership:
         if is_finished and not is_new_episode:
             return
         routing = self._router.routing(key, alert)
-        announcement = self._advance(key, alert, self._hold(routing), previous)
+        announcement = self._advance(key, alert, self._hold(alert, routing), previous)
         former_incident = previous.alert.incident if previous else alert.incident
         placements, left = self._place(routing, announcement, former_incident)
         if left != announcement.left:
@@ -235,16 +235,17 @@ class Membership:
             return replace(announcement, left=left)
         return replace(announcement, left=left, changed_at=self._now, withdrawals=announcement.withdrawals + 1)
 
-    def _hold(self, routing: Routing) -> Hold:
+    def _hold(self, alert: Alert, routing: Routing) -> Hold:
         if routing.silences.exist(self._silences):
+            return "silence"
+        silence_ids, windows = self._router.find_mutes(alert, self._state, self._now)
+        if silence_ids:
             return "silence"
         if routing.target_of and self._is_inhibited(routing):
             return "inhibition"
-        if routing.maintenance:
+        if routing.maintenance or windows:
             self._check_next_minute()
-            if any(interval.contains(self._now) for interval in routing.maintenance):
-                return "maintenance"
-        return ""
+        return "maintenance" if windows else ""
 
     def _is_inhibited(self, routing: Routing) -> bool:
         """Return whether another alert is the source of an inhibition that has this one as its target."""

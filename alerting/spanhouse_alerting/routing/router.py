@@ -2,10 +2,13 @@
 
 from collections import defaultdict
 from collections.abc import Hashable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
-from itertools import product
+from dataclasses import dataclass, replace
+from itertools import chain, product
 from typing import NamedTuple
 
+from spanhouse_alerting.incidents.call_graph import harm_of
+from spanhouse_alerting.incidents.case import is_budget_alert
+from spanhouse_alerting.incidents.incident import Incident
 from spanhouse_alerting.records.alert import AUTOMATIC_LABELS, INCIDENT_LABEL, SEVERITIES, Alert, Labels, Severity
 from spanhouse_alerting.records.matchers import matches
 from spanhouse_alerting.records.state import TenantState
@@ -127,15 +130,34 @@ class Router:
     def suppression(self, alert: Alert, state: TenantState, now: int) -> Suppression:
         """Return what suppresses an alert. Time intervals of routes count only if they mute all its routes."""
         routing = self.routing(alert.key, alert)
-        muted_by = [interval.name for interval in routing.maintenance if interval.contains(now)]
+        silenced_by, muted_by = self.find_mutes(alert, state, now)
         if all(by_route := [node.muted_by(now) for node, _ in routing.routes]):
             muted_by += [name for names in by_route for name in names]
         sources = self.inhibiting_alerts(state) if routing.target_of else {}
         return Suppression(
-            routing.silences.ids(SilenceIndex.at(state, now)),
+            tuple(dict.fromkeys(silenced_by)),
             tuple(dict.fromkeys(sources[target] for target in routing.target_of if target in sources)),
             tuple(dict.fromkeys(muted_by)),
         )
+
+    def find_mutes(self, alert: Alert, state: TenantState, now: int) -> tuple[list[str], list[str]]:
+        """Return the ids of the silences and the names of the maintenance windows that cover an alert.
+
+        The alert of a caller is also covered if the same alert about each origin of its harm would be.
+        """
+        index = SilenceIndex.at(state, now)
+        silence_ids, windows = list[str](), list[str]()
+        for alerts in ([alert], _restate_for_origins(alert, state)) if index.active or self._windows else ():
+            ids, names = list[Sequence[str]](), list[Sequence[str]]()
+            for routing in (self.routing(own.key, own) for own in alerts):
+                ids.append(routing.silences.ids(index))
+                names.append([interval.name for interval in routing.maintenance if interval.contains(now)])
+                if not (ids[-1] or names[-1]):
+                    break
+            else:
+                silence_ids += chain(*ids)
+                windows += chain(*names)
+        return silence_ids, windows
 
     def routing(self, key: str, alert: Alert) -> Routing:
         """Return the routing of the alert with a fingerprint, from the cache if possible."""
@@ -184,6 +206,14 @@ class Router:
             tuple(target_of),
             MatchingSilences(labels),
         )
+
+
+def _restate_for_origins(alert: Alert, state: TenantState) -> Iterator[Alert]:
+    """Yield an alert about harm as it would be for each origin, unless that harm may also begin elsewhere."""
+    incident = state[Incident].get(alert.incident)
+    if incident and not incident.suspects and (harm_of(alert) or is_budget_alert(alert)):
+        for node in incident.origins:
+            yield replace(alert, labels={**alert.labels, "service": node, "server": node})
 
 
 def _list_equal_values(alert: Alert, names: Sequence[str], *, is_source: bool) -> Iterator[tuple[str, ...]]:

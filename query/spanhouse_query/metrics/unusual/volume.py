@@ -14,6 +14,8 @@ _MIN_ACTIVE_MINUTES = 2.5
 _LONG_RUN = 11.5
 _MAX_EVIDENCE = 10
 _MIN_MESSAGES = 100
+# This is what one request weighs in the value of an episode, after five minutes.
+_FADED_REQUEST = 0.2
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,6 +60,9 @@ class Traffic(Measure):
         level = recent * np.minimum(np.where(past.is_unusual, cycle, share), 1)
         expected = np.minimum(level, 2 * divide(past.usual[1], past.usual[2]))
         return np.array([level * divide(past.recent[0], past.recent[1]), totals[1], expected])
+
+    def value(self, sums: Floats) -> Floats:
+        return divide(sums[1] * (sums[1] > _FADED_REQUEST), sums[2])
 
     def rank(self, totals: Floats) -> Floats:
         return np.zeros(totals.shape[1:])

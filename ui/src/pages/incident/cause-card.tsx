@@ -27,7 +27,7 @@ export function CauseCard({ incident, alerts, examples }: Props) {
   if (!incident.services.length) return null;
   const cause = informativeCause(incident);
   const isUrgent = incident.severity === "critical" || incident.severity === "error";
-  const state = !cause || incident.ended ? "unknown" : isUrgent ? "critical" : "warning";
+  const state = !cause || incident.repaired ? "unknown" : isUrgent ? "critical" : "warning";
   return (
     <section aria-label="Cause">
       <Card tone={stateTone(state)} class="cause-card">

@@ -37,15 +37,15 @@ interface Props {
 
 /** The requests of the incident's services, or the value of its rule, with the incident marked. */
 export function IncidentChart({ incident, alerts }: Props) {
-  const { started, ended, severity, cause } = incident;
+  const { began, repaired, severity, cause } = incident;
   const services = incidentNodes(incident).slice(0, MAX_SERIES);
   const parameters = { ...range.value, services: services.toSorted(), group_by: "service", spans: "entry" };
   const { data, error } = useQuery<LatencyOverTime>(services.length ? "/api/v1/latency" : "", parameters);
   const { releases } = useReleases(services);
   const rules = useAlertRules(alerts);
   const markers = useMemo<Marker[]>(
-    () => [{ name: "Incident", severity, from: Number(started) / 1e9, to: ended ? Number(ended) / 1e9 : Number.MAX_SAFE_INTEGER }],
-    [severity, started, ended],
+    () => [{ name: "Incident", severity, from: Number(began) / 1e9, to: repaired ? Number(repaired) / 1e9 : Number.MAX_SAFE_INTEGER }],
+    [severity, began, repaired],
   );
 
   const [lead] = rules ?? [];

@@ -82,7 +82,7 @@ function IncidentView({ details }: { details: IncidentDetails }) {
         </div>
         <div class="stack">
           <Card title="Alerts" isFlush>
-            <AlertList alerts={alerts} />
+            <AlertList alerts={alerts} incident={incident.id} />
           </Card>
           {shared_alerts.length > 0 && (
             <Card title="Alerts shared with other incidents" isFlush>

@@ -8,13 +8,6 @@ const MINUTE_NS = 60_000_000_000n;
 
 export const minutesBefore = (instant: string, minutes: number): string => String(BigInt(instant) - BigInt(minutes) * MINUTE_NS);
 
-/** Return until when the alerts of an ended incident fired in it. It ends five minutes later, unless it is merged. */
-export function firedUntil({ started, ended, merged_into }: Pick<Incident, "started" | "ended" | "merged_into">): string | null {
-  if (!ended) return null;
-  const end = merged_into ? ended : minutesBefore(ended, 5);
-  return BigInt(end) > BigInt(started) ? end : started;
-}
-
 /** On arrival, select a time range that shows the start of an incident, unless the selected one does. */
 export function useIncidentRange({ started, ended }: Incident): void {
   useLayoutEffect(() => {

@@ -10,18 +10,18 @@ import { hostLink } from "../network/host-labels";
 import { acceptLevel, retireServices } from "./actions";
 import "./incidents.css";
 import { SilenceButton } from "./silence-button";
-import { alertName } from "./text";
+import { alertName, incidentLink } from "./text";
 import { WriteButton } from "./write-button";
 
 const FIRST_ALERTS = 10;
 
-/** Alerts as one sentence each. Long lists show the rest on request. */
-export function AlertList({ alerts }: { alerts: readonly Alert[] }) {
+/** Alerts as one sentence each. Long lists show the rest on request. `incident`: the one in which they have fired. */
+export function AlertList({ alerts, incident }: { alerts: readonly Alert[]; incident?: string }) {
   const [showsAll, setShowsAll] = useState(false);
   return (
     <ul class="entries">
       {(showsAll ? alerts : alerts.slice(0, FIRST_ALERTS)).map((alert) => (
-        <AlertItem key={`${alert.fingerprint} ${alert.started}`} alert={alert} />
+        <AlertItem key={`${alert.fingerprint} ${alert.started}`} alert={alert} hasMoved={!!incident && alert.incident !== incident} />
       ))}
       {alerts.length > FIRST_ALERTS && (
         <li>
@@ -34,12 +34,12 @@ export function AlertList({ alerts }: { alerts: readonly Alert[] }) {
   );
 }
 
-function AlertItem({ alert }: { alert: Alert }) {
+function AlertItem({ alert, hasMoved }: { alert: Alert; hasMoved: boolean }) {
   const { summary, trace_id: traceId } = alert.annotations;
   const check = alert.labels["check_name"];
   const host = hostLink(alert);
   const isAcknowledged = alert.state === "acknowledged";
-  const isCalm = alert.state !== "firing" || alert.silenced_by.length > 0;
+  const isCalm = hasMoved || alert.state !== "firing" || alert.silenced_by.length > 0;
   const facts = [
     `${isAcknowledged ? "firing" : alert.state} ${alert.ended ? "at" : "since"} ${formatTime(alert.ended ?? alert.fired ?? alert.started)}`,
     alert.ending,
@@ -56,7 +56,7 @@ function AlertItem({ alert }: { alert: Alert }) {
       </p>
       <p class="tools incident-facts">
         <span class={`badge capitalized ${isCalm ? "tone-unknown" : `severity-${alert.severity}`}`}>{alert.severity}</span>
-        {facts.filter(Boolean).join(", ")}
+        {hasMoved && alert.incident ? <a href={incidentLink(alert.incident)}>Moved to another incident</a> : facts.filter(Boolean).join(", ")}
         {check && <a href={link("/checks", { check })}>Open check</a>}
         {host && <a href={host}>Open host</a>}
         {traceId && <a href={link(`/traces/${encodeURIComponent(traceId)}`)}>Open trace</a>}

@@ -26,7 +26,7 @@ export function IncidentRow({ incident, children }: { incident: Incident; childr
         )}
         <p class="tools incident-facts">
           <IncidentSeverity incident={incident} />
-          {(!needsAttention(incident) || incident.recovering) && <IncidentState incident={incident} />}
+          {!needsAttention(incident) && <IncidentState incident={incident} />}
           <span>
             {incidentTimes(incident)} · {plural(incident.alerts, "alert")}
           </span>
