@@ -108,9 +108,12 @@ def test_pages_show_warnings_recovery_and_earlier_incidents(session, server):
     group = server.get_json("/api/v1/alerts/rules", search="CartDown")["groups"][0]["key"]
     problems = {"configuration_warnings": ["*.yml matches no file"], "groups_behind": [group]}
     summary = server.get_json("/api/v1/alerts/summary") | problems
-    incident = find_incident(server, "cart") | {"recovering": True}
+    incident = find_incident(server, "cart")
+    began = int(incident["started"]) - 170 * SECOND
+    incident |= {"recovering": True, "began": str(began), "repaired": str(began + 118 * SECOND)}
     details = server.get_json(f"/api/v1/incidents/{incident['id']}")
     details |= {"incident": incident, "earlier": [incident | {"id": "before"}]}
+    details["alerts"][0]["incident"] = "next"
     session.page.route(SUMMARY, lambda route: route.fulfill(json=summary))
     session.page.route("**/api/v1/incidents/*", lambda route: route.fulfill(json=details))
 
@@ -120,7 +123,20 @@ def test_pages_show_warnings_recovery_and_earlier_incidents(session, server):
     cart_incident(page).click(position={"x": 5, "y": 5})
 
     expect(page.get_by_text("Recovering")).to_be_visible()
+    expect(page.locator(".incident-heading")).to_contain_text("Lasted 2 min")
+    expect(page.locator(".incident-heading .severity-critical")).to_have_count(0)
+    expect(page.get_by_role("link", name="Moved to another incident")).to_have_attribute("href", "/incidents/next")
     expect(page.locator('a[href="/incidents/before"]')).to_be_visible()
+
+
+def test_preview_of_a_silence_tells_alerts_apart(session, server):
+    (alert,) = server.get_json("/api/v1/alerts", filter="alertname=CartDown")["alerts"]
+    checks = [alert | {"name": "CheckDown", "nodes": [], "labels": {"check_name": name}} for name in ("api", "shop")]
+    session.page.route("**/api/v1/alerts?*", lambda route: route.fulfill(json={"alerts": [*checks, alert, alert]}))
+
+    page = session.open("/#/silences/new?filter=" + quote('{severity="critical"}'))
+
+    expect(page.get_by_role("dialog")).to_contain_text("CheckDown of api, CheckDown of shop, CartDown of cart (2)")
 
 
 def test_failed_span_of_an_incident_is_two_clicks_from_the_start_page(session, server):

@@ -2,6 +2,7 @@ from dataclasses import replace
 
 import pytest
 from spanhouse_alerting.incidents.incident import Cause, Comparison, Incident
+from spanhouse_alerting.records.alert import Alert
 from spanhouse_query.explain.answer import Evidence
 
 from tests.alerting.http_api.api import MINUTE, nanoseconds
@@ -113,3 +114,32 @@ def test_cause_is_served_with_its_time_and_evidence(api):
     times = {"baseline_from": 1, "baseline_to": 2, "from": 3, "to": 4}
     assert answer["comparison"] == {name: nanoseconds(at) for name, at in times.items()} | {"service": ["web"]}
     assert incident["analysis"]["retry"] == nanoseconds(api.now + 15_000)
+
+
+def resolve_alerts(api, *names, **fields):
+    alerts = [alert for alert in api.alerting.state(api.tenant)[Alert].values() if alert.name in names]
+    fields |= {"state": "resolved", "resolved_at": api.now, "resolution": "recovered"}
+    api.store(*(replace(alert, **fields) for alert in alerts))
+
+
+def test_list_and_page_agree_long_after_the_end(api, incident):
+    start = api.now
+    api.advance(2 * MINUTE)
+    resolve_alerts(api, "Errors", "Memory")
+    for minutes in (1, 10, 120):
+        api.advance(minutes * MINUTE)
+        api.step()
+
+    (listed,) = api.get("/api/v1/incidents", {"from": str(start // 1000)})["incidents"]
+
+    assert listed == api.get(incident)["incident"]
+    assert (listed["resolution"], listed["repaired"]) == ("recovered", nanoseconds(start + 2 * MINUTE))
+
+
+def test_alert_that_has_ended_in_another_incident_is_not_listed_as_firing(api, incident):
+    api.advance(MINUTE)
+    resolve_alerts(api, "Memory", incident="other")
+
+    alerts = api.get(incident)["alerts"]
+
+    assert {alert["name"]: alert["state"] for alert in alerts} == {"Errors": "firing", "Memory": "resolved"}

@@ -227,3 +227,10 @@ def test_title_names_no_rule_that_has_a_summary():
 
     assert write_title(alerts, None) == "a fails; alerts also on b, c and 2 others"
     assert write_title([*alerts, firing("Mine", "f", severity="critical")], None) == "Mine on f, a and 4 others"
+
+
+@pytest.mark.slow
+def test_error_whose_words_are_all_masked_is_not_quoted(system):
+    (incident,) = break_calls(system, {DATABASE: "7f3a9c21e4b85d60"})
+
+    assert incident.cause.text == f"25 of 25 recent requests to {DATABASE} began to fail there."

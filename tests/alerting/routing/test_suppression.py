@@ -1,4 +1,5 @@
 import pytest
+from spanhouse_alerting.incidents.incident import Incident
 from spanhouse_alerting.routing.policies import Escalation
 from spanhouse_alerting.routing.router import Suppression
 from spanhouse_alerting.routing.time_intervals import Period
@@ -189,3 +190,60 @@ def test_silence_with_the_regular_expression_of_a_route_covers_its_request():
     timeline.fire("A", request="GET /orders/{id}")
     timeline.fire("B", request="GET /orders/")
     assert timeline.run("1h") == ["30s team changed +B"]
+
+
+def open_incident(timeline, *origins, **fields):
+    times = {"started_at": timeline.now, "noticed_at": timeline.now}
+    timeline.state.apply([Incident(id="i1", title="mailer fails", severity="error", origins=origins, **times | fields)])
+
+
+@pytest.mark.parametrize(
+    ("silence", "origins", "fields", "alert_type", "is_sent"),
+    [
+        ("service=mailer", ["mailer"], {}, "errors", False),
+        ("server=postgresql", ["postgresql"], {}, "high-latency", False),
+        ("service=~mailer|sms", ["mailer", "sms"], {}, "errors", False),
+        ("service=mailer", ["mailer", "sms"], {}, "errors", True),
+        ("service=mailer", ["mailer"], {"suspects": ("search",)}, "errors", True),
+        ("service=mailer", ["mailer"], {}, "resource-exhaustion", True),
+        ("service=mailer,alertname=Slow", ["mailer"], {}, "errors", True),
+        ("service=mailer,environment=staging", ["mailer"], {}, "errors", True),
+    ],
+)
+def test_silence_of_all_origins_covers_the_harm_of_their_callers(silence, origins, fields, alert_type, is_sent):
+    timeline = Timeline()
+    open_incident(timeline, *origins, **fields)
+    timeline.silence(silence, "10m")
+    alert = timeline.fire("A", "i1", service="gateway", environment="production", type=alert_type)
+
+    assert suppression(timeline, alert).silenced_by == (() if is_sent else (silence,))
+    assert timeline.run("1h") == [f"{'30s' if is_sent else '10m'} team changed +A"]
+
+
+def test_maintenance_of_an_origin_covers_the_harm_of_its_callers():
+    timeline = Timeline(time_intervals=LUNCH, maintenance=["{matchers: [service=mailer], time_intervals: [lunch]}"])
+    open_incident(timeline, "mailer")
+    alert = timeline.fire("A", "i1", service="gateway", type="errors")
+
+    assert suppression(timeline, alert) == Suppression(muted_by=("lunch",))
+    assert timeline.run("2h") == ["1h30s team changed +A"]
+
+
+def test_title_says_if_the_status_of_a_message_is_not_that_of_the_harm():
+    timeline = Timeline("{group_by: [alertname]}")
+    open_incident(timeline, "mailer")
+    first, second = (timeline.fire(name, "i1", service="mailer") for name in "AB")
+    timeline.run("10m")
+    timeline.resolve(first)
+    timeline.run("10m")
+    open_incident(timeline, "mailer", repaired_at=timeline.now)
+    timeline.resolve(second)
+    timeline.run("10m")
+    timeline.fire("ErrorBudgetBurn", "i1", slo="mail")
+    timeline.run("10m")
+
+    assert [(message.status, message.title) for message in timeline.sent[2:]] == [
+        ("resolved", 'Some alerts of "mailer fails"'),
+        ("resolved", "mailer fails"),
+        ("firing", 'Recovered from "mailer fails", but the error budget still burns'),
+    ]
