@@ -123,7 +123,7 @@ def find_harm(harm: Symptom, amounts: Floats, counts: Floats, start: int) -> Har
     began_at = start + round((first + 1 - share(first, first + 1)) * MINUTE_MS)
     amount = float(totals[first : last + 1].sum())
     # What remains of a large harm can be too small for a harmed minute, and still be more than usual.
-    before, after = values[is_history & ~is_harmed], values[has_data & (minutes > last)]
+    before, after = values[is_history & ~is_harmed], values[has_data & (minutes > last + 1)]
     if last == minutes[-1] or (after.size and after.mean() > 1.5 * before.mean() + level / 25):
         return HarmTime(began_at, amount)
     ended_at = start + round((last + share(last, last - 1)) * MINUTE_MS)

@@ -28,7 +28,7 @@ def find_failures(percentages, requests=100):
 @pytest.mark.parametrize(
     ("percentages", "expected"),
     [
-        ([1, 21, 81, 81, 41, 2], (-1.75, 1.5, True)),
+        ([1, 21, 81, 81, 41, 2], (-1.25, 1.5, True)),
         ([1, 81, 81, 81], (-2, None, False)),
         ([1, 81, 81, 1, 1, 1, 1, 81, 1], (-2, 5, True)),
         ([1, 100, 100, 7, 7, 7], (-2, None, False)),

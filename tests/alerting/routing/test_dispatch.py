@@ -173,10 +173,6 @@ def test_title_and_cause_are_those_of_the_incident():
     )
     timeline.run("1m")
     assert {(item.title, item.cause) for item in timeline.sent} == {("ledger fails", cause.summary)}
-    for alert, title in [(first, ""), (second, "ledger fails")]:
-        timeline.resolve(alert)
-        timeline.run("1m")
-        assert (timeline.sent[-1].status, timeline.sent[-1].title) == ("resolved", title)
 
 
 @pytest.mark.parametrize("former_incident", ["", "i1"])

@@ -14,8 +14,8 @@ _MIN_ACTIVE_MINUTES = 2.5
 _LONG_RUN = 11.5
 _MAX_EVIDENCE = 10
 _MIN_MESSAGES = 100
-# This is what one request weighs in the value of an episode, after five minutes.
-_FADED_REQUEST = 0.2
+# A minute weighs less than this in the description of an episode, five minutes later.
+_FADED_MINUTE = 0.2
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,7 +37,7 @@ class Traffic(Measure):
         return replace(rows, columns=columns | {"logs": logs, "squares": logs**2})
 
     def test(self, totals: Floats, past: Past, size: float) -> Floats:
-        stored, _, expected = self.describe(totals, past)
+        stored, _, expected, _ = self.describe(totals, past)
         limit = (1 - past.strictness * (1 - size)) * expected
         steadiness = np.clip((divide(past.active, past.elapsed) - _MIN_ACTIVE_SHARE) / (1 - _MIN_ACTIVE_SHARE), 0, 1)
         # If all services stop at once, it may be the end of a short test.
@@ -59,10 +59,11 @@ class Traffic(Measure):
         cycle = np.where(earlier_rate > 0, divide(rate, np.minimum(earlier_rate, recent)), 1)
         level = recent * np.minimum(np.where(past.is_unusual, cycle, share), 1)
         expected = np.minimum(level, 2 * divide(past.usual[1], past.usual[2]))
-        return np.array([level * divide(past.recent[0], past.recent[1]), totals[1], expected])
+        return np.array([level * divide(past.recent[0], past.recent[1]), totals[1], expected, totals[1] > 0])
 
     def value(self, sums: Floats) -> Floats:
-        return divide(sums[1] * (sums[1] > _FADED_REQUEST), sums[2])
+        """Return 0 once the minutes with requests have faded, which their share alone would never reach."""
+        return divide(sums[1] * (sums[3] > _FADED_MINUTE), sums[2])
 
     def rank(self, totals: Floats) -> Floats:
         return np.zeros(totals.shape[1:])
