@@ -72,7 +72,7 @@ def _summarize(health: HealthAnswer, can_write: bool, snapshot: Snapshot) -> Sum
     unhandled = [
         incident
         for incident in incidents
-        if not (incident.harm_end or find_acknowledged(snapshot, incident) or find_silenced(snapshot, incident))
+        if not (find_acknowledged(snapshot, incident) or find_silenced(snapshot, incident))
     ]
     firing = [alert for alert in state[Alert].values() if alert.state == "firing"]
     firing.sort(key=lambda alert: SEVERITIES.index(alert.severity))  # so that the highest one of a node counts

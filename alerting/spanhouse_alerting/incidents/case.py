@@ -121,7 +121,9 @@ class Case:
         self.set_origins([node for case in (self, *others) for node in case.incident.origins], now)
         for other in others:
             if not other.is_new and other.incident.provisional_since is None:
-                self.incident = replace(self.incident, alerts=(*self.incident.alerts, *other.incident.alerts))
+                alerts = (*self.incident.alerts, *other.incident.alerts)
+                began_at = min(self.incident.harm_start, other.incident.harm_start)
+                self.incident = replace(self.incident, alerts=alerts, began_at=began_at)
                 self.note("merged", f"Merged with {other.incident.id}{by}: {other.incident.title}", now)
             other.incident = replace(other.incident, ended_at=now, merged_into=self.incident.id)
             other.alerts = []

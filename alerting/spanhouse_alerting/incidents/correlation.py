@@ -119,7 +119,7 @@ def _collect_changes(cases: dict[str, Case], graph: CallGraph, state: TenantStat
             continue
         if case.incident.ended_at is None:
             case.incident = _track_recovery(case, now)
-            case.incident = _time_harm(case)
+            case.incident = _time_harm(case, now)
         incident, stored = case.incident, state[Incident].get(key)
         if incident is not stored and incident != stored:
             records.append(incident)
@@ -321,7 +321,7 @@ def _track_recovery(case: Case, now: int) -> Incident:
     return replace(incident, ended_at=end) if is_over else incident
 
 
-def _time_harm(case: Case) -> Incident:
+def _time_harm(case: Case, now: int) -> Incident:
     """Return the incident with the beginning and the end of its harm. Alerts that say more than requests prevail."""
     incident, harm, alerts = case.incident, case.harm, case.harm_alerts
     if any(map(is_budget_alert, alerts)):
@@ -332,8 +332,10 @@ def _time_harm(case: Case) -> Incident:
     else:
         if began_at is None or harm.start < began_at + MINUTE_MS:  # a later start is that of a relapse
             began_at = harm.start
-        has_other_alerts = any(alert.state == "firing" and not harm_of(alert) for alert in alerts)
-        is_over = repaired_at is not None or (harm.is_over and not has_other_alerts)
+        # The measurement knows nothing of other problems, nor of the last minute.
+        firing = (alert for alert in alerts if alert.state == "firing")
+        is_covered = all(harm_of(alert) and alert.active_at < now - _ALERT_DELAY for alert in firing)
+        is_over = repaired_at is not None or (harm.is_over and is_covered)
         has_relapsed = harm.end and any(alert.active_at > harm.end + _ALERT_DELAY for alert in filter(harm_of, alerts))
         if harm.end and is_over and not has_relapsed:
             repaired_at = min(harm.end, repaired_at or harm.end)

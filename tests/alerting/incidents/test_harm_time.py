@@ -86,8 +86,11 @@ def test_relapse_prolongs_the_harm_before_it_is_measured(rounds):
     assert measure(rounds, 12, start=7, end=10) == (-1, 10)
 
 
-def test_harm_is_not_over_while_another_alert_fires(rounds):
-    rounds.run(1, firing("PodRestartLoop", "catalog"), catalog=50)
+@pytest.mark.parametrize(
+    "alert", [firing("PodRestartLoop", "catalog"), firing("New", "catalog", type="errors", at=NOW + 3 * MINUTE)]
+)
+def test_harm_is_not_over_while_an_alert_fires_that_the_measurement_does_not_cover(rounds, alert):
+    rounds.run(3, alert, catalog=50)
 
     assert measure(rounds, 4, end=2) == (-1, None)
 

@@ -37,7 +37,6 @@ def test_error_budget_does_not_rewrite_or_prolong_an_outage(play):
     }
     assert (later["title"], later["cause"]) == ("mailer fails, and with it gateway", outage["cause"])
     assert (later["recovering"], story.period_of(later)) == (True, pytest.approx((0.3, 2.3), abs=0.2))
-    assert sum(story.api.get("/api/v1/alerts/summary")["unhandled"].values()) == 0
 
     story.run_until(18)
 

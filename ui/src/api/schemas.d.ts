@@ -2087,7 +2087,7 @@ export type IncidentAnswer = {
     id: string;
     /** Whether it lasts, and whether somebody works on it. */
     status: "firing" | "acknowledged" | "resolved";
-    /** Whether it is open, but no alert fires. It ends after five such minutes. */
+    /** Whether it is open, but its harm is over. It ends after its alerts. */
     recovering: boolean;
     /** The highest severity of its alerts. */
     severity: "info" | "warning" | "error" | "critical";
@@ -2097,9 +2097,11 @@ export type IncidentAnswer = {
     started: string;
     /** When its harm began, as far as that is known. */
     began: string;
+    /** When its harm ended; null while that lasts. */
+    repaired: string | null;
     /** When it was resolved; null while it is open. */
     ended: string | null;
-    /** That of its last alert, once none fires. In lists, null from an hour after that. */
+    /** That of the last alert of its harm, once none fires. */
     resolution: ("recovered" | "no data" | "rule deleted" | "expired" | "check deleted" | "host removed" | "replaced" | "accepted" | "retired") | null;
     /** The resolution in words, unless it is a recovery. */
     ending: string;

@@ -5,14 +5,14 @@ import { displayName, plural } from "../../format";
 import type { Incident } from "../alerts/types";
 import { AcknowledgeButton } from "./actions";
 import "./incidents.css";
-import { IncidentSeverity, IncidentState, causeLabel, describeEvidence, incidentLink, incidentTimes, informativeCause, needsAttention } from "./text";
+import { IncidentSeverity, IncidentState, causeLabel, describeEvidence, incidentLink, incidentTimes, informativeCause, isUrgent } from "./text";
 import { UnsilenceButton } from "./unsilence";
 
 /** An incident with its cause and its main action. `children`: a small chart. */
 export function IncidentRow({ incident, children }: { incident: Incident; children?: ComponentChildren }) {
   const cause = informativeCause(incident);
   return (
-    <article class={`card incident-row ${needsAttention(incident) ? `severity-${incident.severity}` : "handled"}`} data-row>
+    <article class={`card incident-row ${isUrgent(incident) ? `severity-${incident.severity}` : "handled"}`} data-row>
       <div class="incident-text">
         <h2>
           <a href={incidentLink(incident.id)}>
@@ -26,7 +26,7 @@ export function IncidentRow({ incident, children }: { incident: Incident; childr
         )}
         <p class="tools incident-facts">
           <IncidentSeverity incident={incident} />
-          {!needsAttention(incident) && <IncidentState incident={incident} />}
+          {!isUrgent(incident) && <IncidentState incident={incident} />}
           <span>
             {incidentTimes(incident)} · {plural(incident.alerts, "alert")}
           </span>

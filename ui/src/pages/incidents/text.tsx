@@ -12,11 +12,14 @@ const MINUTE_NS = 60e9;
 
 export const incidentLink = (id: string): string => link(`/incidents/${encodeURIComponent(id)}`);
 
-export const needsAttention = ({ repaired, acknowledged, silenced }: Incident): boolean => !(repaired || acknowledged || silenced);
+export const needsAttention = ({ ended, acknowledged, silenced }: Incident): boolean => !(ended || acknowledged || silenced);
 
-/** The severity, which is grey unless the incident needs attention. */
+/** Whether its harm lasts, and nobody handles it. */
+export const isUrgent = (incident: Incident): boolean => needsAttention(incident) && !incident.repaired;
+
+/** The severity, which is grey unless the incident is urgent. */
 export function IncidentSeverity({ incident }: { incident: Incident }) {
-  return <span class={needsAttention(incident) ? `badge capitalized severity-${incident.severity}` : "badge capitalized tone-unknown"}>{incident.severity}</span>;
+  return <span class={isUrgent(incident) ? `badge capitalized severity-${incident.severity}` : "badge capitalized tone-unknown"}>{incident.severity}</span>;
 }
 
 export function IncidentState({ incident: { ended, acknowledged, silenced, recovering, resolution, ending } }: { incident: Incident }) {
