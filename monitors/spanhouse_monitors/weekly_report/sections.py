@@ -127,7 +127,7 @@ class SectionReader:
             raise NoData("those of this week have expired" if has_expired else "no alert rules ran in this week")
         latest = {incident.id: incident for _, incident in versions}.values()
         incidents = [item for item in latest if not item.merged_into and (item.ended_at or end) >= start]
-        incidents.sort(key=lambda item: (-SEVERITIES.index(item.severity), item.started_at - (item.ended_at or end)))
+        incidents.sort(key=lambda item: (-SEVERITIES.index(item.severity), item.harm_start - (item.harm_end or end)))
         summary = f"{len(incidents) or 'None'} recorded."
         if len(versions) >= _MAX_INCIDENT_VERSIONS:
             summary += " Earlier ones are missing, because the history is too long."
@@ -135,11 +135,11 @@ class SectionReader:
 
     def _describe_incident(self, incident: Incident) -> ReportEntry:
         duration = "still open" if self.week.cut_at else "still open at the end of the week"
-        if incident.ended_at is not None:
-            duration = f"lasted {_format_minutes((incident.ended_at - incident.started_at) / MINUTE_MS)}"
+        if incident.harm_end is not None:
+            duration = f"lasted {_format_minutes((incident.harm_end - incident.harm_start) / MINUTE_MS)}"
         return ReportEntry(
             title=incident.title,
-            text=f"{incident.severity}, began {self.week.format_time(incident.started_at)}, {duration}.",
+            text=f"{incident.severity}, began {self.week.format_time(incident.harm_start)}, {duration}.",
             cause=incident.cause.summary if incident.cause else "The cause is unknown.",
             incident=incident.id,
             state="failing" if incident.severity in ("error", "critical") else "warning",
