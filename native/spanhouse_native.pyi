@@ -53,7 +53,7 @@ def convert_traces(
     retention: in seconds, by default 30 days. Older spans get only rows in `important_spans` and `trace_index`.
     """
 
-_Verdict = tuple[int, int, int, int, int, bytes]
+_Verdict = tuple[int, int, int, int, int, int, bytes]
 
 def correct_traces(
     tenant: str, rows: bytes, environments: dict[int, bytes], budgets: NameBudgets
@@ -61,7 +61,7 @@ def correct_traces(
     """Judge the stored spans of whole traces again. Return the rows that change, and the blocks for each shard.
 
     A row has its key, its `ts`, its old verdict, and the new one or None if it is a copy. A verdict has the columns
-    `marks`, `sides`, `class`, `entry_type`, `counting` and `request`. The blocks have the differences of other tables.
+    `marks`, `sides`, `class`, `entry_type`, `counting`, `seeks` and `request`. The blocks correct the other tables.
 
     rows: as `spanhouse_collector.corrections.reading` selects them. environments: by the id of a resource.
     """

@@ -6,12 +6,14 @@ import time
 from collections import Counter
 from contextlib import suppress
 from itertools import count
+from types import SimpleNamespace
 
 import anyio
 import pytest
 from anyio import CapacityLimiter
 from prometheus_client import CollectorRegistry
 from spanhouse_collector.config import RollupConfig
+from spanhouse_collector.corrections import reading
 from spanhouse_collector.corrections.job import Corrections
 from spanhouse_collector.corrections.reading import Judge
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
@@ -65,6 +67,10 @@ class Tenants:
     def rows(self, sql, tenant="parts"):
         return [tuple(row.values()) for row in self._store.rows(sql, {"tenant": self._prefix + tenant})]
 
+    def forget_segments(self):
+        """Otherwise the job of each later test would examine them again."""
+        self._store.command(f"DELETE FROM arrivals WHERE startsWith(tenant, '{self._prefix}')")
+
     def assert_equal(self):
         for name, sql in CONTENTS.items():
             whole, parts = self.rows(sql, "whole"), self.rows(sql)
@@ -77,7 +83,10 @@ class Tenants:
 def tenants(store, tmp_path):
     if store.layout.is_cluster:
         truncate_cluster_tables(store)
-    return Tenants(store, tmp_path)
+    tenants = Tenants(store, tmp_path)
+    yield tenants
+    if not store.layout.is_cluster:
+        tenants.forget_segments()
 
 
 @pytest.mark.parametrize("seed", range(5 if IS_RELEASE else 1))
@@ -189,6 +198,66 @@ async def test_other_spans_with_the_id_of_a_span_stay(store, tenants):
     assert tenants.rows(f"SELECT count() FROM spans_v2 {OF_TENANT}") == [(6,)]
 
 
+async def test_span_seeks_what_its_deleted_copy_did(store, tenants):
+    shapes.graphql(trace := Trace(time.time_ns()), fails=True)
+    job, (*rest, handler, operation, resolver) = create_job(store), trace
+    tenants.send("whole", trace)
+    for batch in ([handler], [handler, operation, resolver], rest):
+        tenants.send("parts", batch)
+        await job.step()
+
+    tenants.assert_equal()
+
+
+async def test_segment_that_is_stored_twice_keeps_its_spans(store, tenants):
+    spans, now = [("web", span(kind=SERVER))], time.time_ns()
+    tenants.send("parts", spans, spans, received_at=now)
+    tenants.send("parts", spans)
+    await create_job(store).step()
+
+    assert tenants.rows(f"SELECT count() > 0, uniqExact(arrived) FROM spans_v2 {OF_TENANT}") == [(1, 1)]
+
+
+async def test_thousands_of_requests_get_names_of_their_own(store, tenants):
+    roots = [span("POST /graphql", kind=SERVER) for _ in range(17_500)]
+    operations = [
+        span(
+            "execute", parent=root, attributes={"graphql.operation.type": "query", "graphql.operation.name": f"Q{rank}"}
+        )
+        for rank, root in enumerate(roots)
+    ]
+    service = secrets.token_hex(4)
+    tenants.send("parts", *([(service, item) for item in spans] for spans in (operations, roots)))
+    await create_job(store).step()
+
+    assert tenants.rows(f"SELECT uniqExact(request) FROM spans_v2 {OF_TENANT} AND kind = 'server'") == [(17_500,)]
+
+
+async def test_traces_that_do_not_fit_into_memory_together_are_corrected_in_parts(store, tenants, monkeypatch):
+    monkeypatch.setattr(reading, "_MAX_BYTES", 100_000)
+    prompts = {f"prompt.{number}": "x" * 1000 for number in range(30)}
+    spans = [("web", span(attributes=prompts)) for _ in range(2)]
+    too_large = [("web", span("large", trace_id=b"1" * 16, attributes=prompts)) for _ in range(2)]
+    tenants.send("parts", spans + too_large, spans + too_large)
+    await create_job(store).step()
+
+    counts = tenants.rows(f"SELECT name = 'large' AS large, count() FROM spans_v2 {OF_TENANT} GROUP BY large")
+    assert dict(counts) == {0: 2, 1: 4}
+
+
+async def test_request_of_several_days_finds_its_first_step(store, tenants):
+    trace, days = Trace(time.time_ns()), 4 * 24 * 3_600_000
+    request = trace.add("export", "POST /export", SERVER, at=-days, ms=days, attributes=shapes.POST)
+    trace.add("export", "write", SERVER, request, at=5 - days, ms=7)
+    tenants.send("whole", trace)
+    job = create_job(store)
+    for pair in reversed(trace):
+        tenants.send("parts", [pair])
+        await job.step()
+
+    tenants.assert_equal()
+
+
 async def test_copy_with_a_wrong_clock_is_found_in_another_minute(store, tenants):
     spans, job = [("web", span(kind=SERVER, start=SECOND))], create_job(store)
     for age in (10 * MINUTE, 0):
@@ -233,12 +302,15 @@ async def test_split_traces_that_need_no_correction_are_not_read(store, tenants,
     assert tenants.rows(f"SELECT max(corrections) FROM red_1m {OF_TENANT}") == [(0,)]
 
 
-async def test_step_is_due_until_the_segments_have_settled(store, tenants):
+async def test_step_is_due_after_a_pause_until_the_segments_have_settled(store, tenants, monkeypatch):
     tenants.send("parts", [("web", span())])
     patient, hasty = create_job(store, settle=3600), create_job(store)
     for job in (patient, hasty):
         await job.step()
 
+    assert not patient.is_due()
+    later = SimpleNamespace(monotonic=lambda: time.monotonic() + 7200)
+    monkeypatch.setattr("spanhouse_collector.corrections.job.time", later)
     assert patient.is_due()
     assert hasty.is_due() != store.is_embedded
 

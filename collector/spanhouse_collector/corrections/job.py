@@ -1,16 +1,18 @@
 """The background job that makes requests depend only on the set of stored spans (docs/adr/0029)."""
 
+import logging
 import time
+from collections.abc import Collection, Mapping
 from itertools import groupby
 from operator import attrgetter
 
 from anyio import CapacityLimiter
-from spanhouse_storage import Store
+from spanhouse_storage import QueryTooLarge, Store
 from spanhouse_storage.table_watch import TableWatch
 
 from spanhouse_collector.background_job import BackgroundJob
 from spanhouse_collector.config import RollupConfig
-from spanhouse_collector.corrections.extents import ExtentReader, minutes_of
+from spanhouse_collector.corrections.extents import Extent, ExtentReader
 from spanhouse_collector.corrections.journal import Journal
 from spanhouse_collector.corrections.pairs import PairSearch
 from spanhouse_collector.corrections.reading import Judge, divide
@@ -19,6 +21,8 @@ from spanhouse_collector.corrections.segments import Segments
 from spanhouse_collector.corrections.terms import Trace
 from spanhouse_collector.edges.task_matcher import rollup_limits
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
+
+logger = logging.getLogger(__name__)
 
 
 class Corrections(BackgroundJob):
@@ -61,24 +65,38 @@ class Corrections(BackgroundJob):
             # A search costs as much as several inserts. With this pause, a span is final `3 * settle` after its insert.
             self._next_search = time.monotonic() + 2 * self._settle - self._interval
             await self._journal.wait_for_spans()
-            found = await self._relatives.find(new) | await self._pairs.find(new)
+            await self._extents.look_around(new.minutes)
+            found = await self._relatives.find(new, self._extents) | await self._pairs.find(new)
             for tenant, traces in groupby(sorted(found), attrgetter("tenant")):
-                await self._correct(tenant, set(traces))
+                for part in divide(await self._extents.read(set(traces))):
+                    await self._correct(tenant, part)
+            for search in (self._relatives, self._pairs, self._extents):
+                search.relax_slices()
         have_settled = self._segments.confirm()
         await self._journal.save(self._segments.watermark)
         if have_settled:
             self._watch.confirm()
 
-    async def _correct(self, tenant: str, traces: set[Trace]) -> None:
+    async def _correct(self, tenant: str, traces: Mapping[Trace, Extent]) -> None:
         """Correct some traces and their partners. The verdict of a partner needs the batches of its other messages."""
-        extents = await self._extents.read(traces)
-        groups = await self._pairs.read_groups(minutes_of(extents.values()))
-        for part in divide(extents):
-            judged = groups.widen(part)
-            context = groups.widen(groups.widen(judged)) - judged
-            partners = await self._extents.read((judged | context) - part)
-            plan = await self._judge.plan(tenant, {trace: extents[trace] for trace in part} | partners, context)
-            if plan.mutations:
-                await self._journal.carry_out(tenant, plan)
-                self._metrics.corrected_spans.inc(plan.changed)
-                self._metrics.deleted_copies.inc(plan.deleted)
+        partners = await self._read_partners(traces, traces)
+        judged = {**traces, **partners}
+        batches = await self._read_partners(partners, judged)
+        context = batches | await self._read_partners(batches, judged | batches)
+        try:
+            plan = await self._judge.plan(tenant, judged | context, context)
+        except QueryTooLarge:
+            if len(traces) == 1:
+                logger.warning("The trace %s is too large to be corrected", next(iter(traces)).id.hex())
+                return
+            for half in divide(traces, sum(extent.spans for extent in traces.values()) // 2):
+                await self._correct(tenant, half)
+            return
+        if plan.mutations:
+            await self._journal.carry_out(tenant, plan)
+            self._metrics.corrected_spans.inc(plan.changed)
+            self._metrics.deleted_copies.inc(plan.deleted)
+
+    async def _read_partners(self, traces: Mapping[Trace, Extent], known: Collection[Trace]) -> dict[Trace, Extent]:
+        """Return the partners of some traces that are not known yet."""
+        return await self._extents.read((await self._pairs.find_partners(traces)).difference(known)) if traces else {}

@@ -13,6 +13,7 @@ from spanhouse_runtime.units import MINUTE_S
 from spanhouse_storage import QueryLimits, Store, StoreUnavailable
 from spanhouse_storage.engine.interface import TRACES
 from spanhouse_storage.rows import insert_rows
+from spanhouse_storage.size_limit.oldest_rows import require_space
 
 from spanhouse_collector.background_job import DatabaseTask
 from spanhouse_collector.corrections.plan import Plan
@@ -66,6 +67,8 @@ class Journal(DatabaseTask):
             raise StoreUnavailable("a replica of the table spans_v2 lags; see `system.replication_queue`")
 
     async def _complete(self, plan: Plan) -> None:
+        if self._store.is_embedded:
+            await require_space(self._store.queries, "correcting spans", "spans_v2")
         for action, condition in plan.mutations:
             settings = {"mutations_sync": 1}
             await self._store.queries.execute(f"{action} WHERE {condition}", settings=settings, limits=self._limits)

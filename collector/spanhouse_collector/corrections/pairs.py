@@ -12,7 +12,6 @@ The spans with one key are a *group* if both sides are there. Their traces must 
 
 # ruff: noqa: S608 - only constants and encoded arrays are inserted into statements
 
-from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
 from string import Template
 
@@ -21,7 +20,7 @@ from spanhouse_storage.semantics.span_columns import START_NS
 
 from spanhouse_collector.corrections.extents import Extent, minutes_of
 from spanhouse_collector.corrections.segments import NewSpans
-from spanhouse_collector.corrections.terms import IN_SLICE, Seeks, SpanSearch, Trace, in_minutes, seeking
+from spanhouse_collector.corrections.terms import IN_SLICE, Seeks, SpanSearch, Trace, in_minutes, in_traces, seeking
 
 _SLOT = 10 * SECOND_NS
 _LINK_KEYS = "arrayMap((trace, span) -> cityHash64(%d, tenant, service, trace, span), links.trace_id, links.span_id)"
@@ -46,67 +45,64 @@ _OPEN = Seeks.LINKED_CONSUMER | Seeks.MESSAGES | Seeks.TRANSPORT
 _SIDE = Template(f"""
 SELECT arrayJoin($keys) AS key, tenant, trace_id, arrived, seeks FROM spans_v2 AS s WHERE $spans AND key {IN_SLICE}
 """)
-_GROUPS = Template(f"""
+_GROUPS = Template("""
 WITH seekers AS ($seekers), partners AS (SELECT * FROM ($partners) WHERE key IN (SELECT key FROM seekers))
-SELECT tenant, groupUniqArray(trace_id) AS traces,
-    min(arrived) < max(arrived) AND max($is_new) AND max({_OPEN.sql()}) AS has_changed
+SELECT tenant, groupUniqArray(trace_id) AS traces
 FROM (SELECT * FROM partners UNION ALL SELECT * FROM seekers WHERE key IN (SELECT key FROM partners))
-GROUP BY tenant, key
+GROUP BY tenant, key HAVING $having
 """)
-_LONG_SPANS = Template(f"""
-SELECT DISTINCT intDiv({START_NS}, {MINUTE_S * SECOND_NS}) * {MINUTE_S} AS first, toInt64(toStartOfMinute(ts)) AS last
-FROM spans_v2 AS s WHERE $spans AND {Seeks.DISTANT.sql()} AND ({_IS_CONSUMER} OR {Seeks.SERVERS_NEARBY.sql()})
+_OWNER = "cityHash64(tenant, service)"
+_MEMBERS = Template(f"""
+SELECT DISTINCT {_OWNER} AS owner, intDiv({START_NS}, {MINUTE_S * SECOND_NS}) * {MINUTE_S} AS first,
+    toInt64(toStartOfMinute(ts)) AS last
+FROM spans_v2 AS s WHERE $spans AND ($is_member OR {Seeks.SERVERS_NEARBY.sql()})
 """)
-
-
-class Groups:
-    """Tells which traces share a group."""
-
-    def __init__(self, groups: Iterable[Collection[Trace]] = ()) -> None:
-        self._groups = list(groups)
-        self._of_trace: defaultdict[Trace, list[int]] = defaultdict(list)
-        for number, group in enumerate(self._groups):
-            for trace in group:
-                self._of_trace[trace].append(number)
-
-    def widen(self, traces: Collection[Trace]) -> set[Trace]:
-        """Return some traces, with those that share a group with one of them."""
-        numbers = {number for trace in traces for number in self._of_trace.get(trace, ())}
-        return set(traces).union(*(self._groups[number] for number in numbers))
 
 
 class PairSearch(SpanSearch):
     async def find(self, new: NewSpans) -> set[Trace]:
         """Return the traces of the groups that new spans have joined."""
-        minutes = new.minutes
-        if new.seeks & Seeks.DISTANT:
-            rows = await self._rows(_LONG_SPANS.substitute(spans=f"{in_minutes(minutes)} AND {new.is_new}"))
-            minutes |= minutes_of(Extent(row["first"], row["last"], 1) for row in rows)
-        minutes = _within_reach(minutes)
+        has_changed = f"min(arrived) < max(arrived) AND max({new.is_new}) AND max({_OPEN.sql()})"
+        minutes = _within_reach(new.minutes)
         if minutes == _within_reach(new.timely):
             seeks = {minute: bits for minute, bits in new.recent_seeks.items() if minute in minutes}
         else:
             seeks = await self._read_seeks(minutes)
-        open_seeks = {minute: bits for minute, bits in seeks.items() if bits & _OPEN}
-        groups = await self._read(minutes, open_seeks, new.is_new)
-        return {trace for traces, has_changed in groups if has_changed for trace in traces}
+        found = await self._read(minutes, _select_open(seeks), "true", has_changed)
+        if new.seeks & Seeks.DISTANT:
+            long_spans = f"{in_minutes(new.minutes)} AND {new.is_new} AND {Seeks.DISTANT.sql()}"
+            minutes, owners = await self._locate(long_spans, _IS_CONSUMER)
+            found |= await self._read(minutes, _select_open(await self._read_seeks(minutes)), owners, has_changed)
+        return found
 
-    async def read_groups(self, minutes: Collection[int]) -> Groups:
-        """Return the groups of the spans of some minutes, and those of their partners."""
-        minutes = _within_reach(_within_reach(minutes))
-        return Groups(traces for traces, _ in await self._read(minutes, await self._read_seeks(minutes)))
+    async def find_partners(self, extents: Mapping[Trace, Extent]) -> set[Trace]:
+        """Return the traces of the groups that some traces belong to."""
+        minutes, traces = minutes_of(extents.values()), in_traces(extents)
+        minutes, owners = await self._locate(f"{in_minutes(minutes)} AND {traces}", "kind IN ('consumer', 'server')")
+        return await self._read(minutes, await self._read_seeks(minutes), owners, f"max({traces})")
 
-    async def _read(
-        self, minutes: Collection[int], seeks: Mapping[int, Seeks], is_new: str = "false"
-    ) -> list[tuple[list[Trace], bool]]:
-        """Return the groups in some minutes, and whether each has changed."""
+    async def _locate(self, spans: str, is_member: str) -> tuple[set[int], str]:
+        """Return the minutes in which the partners of some spans can count, and the condition for their services."""
+        rows = await self._rows(_MEMBERS.substitute(spans=spans, is_member=is_member))
+        minutes = minutes_of(Extent(min(row["first"], row["last"]), row["last"], 1) for row in rows)
+        return _within_reach(minutes), f"{_OWNER} IN {list({row['owner'] for row in rows})}"
+
+    async def _read(self, minutes: Collection[int], seeks: Mapping[int, Seeks], owners: str, having: str) -> set[Trace]:
+        """Return the traces of the groups in some minutes. owners, having: conditions for spans and for groups."""
         rows = []
         for bit, (keys, is_partner, partner_keys) in _KEYS.items():
             if seeking_minutes := seeking(seeks, bit):
-                seekers = _SIDE.substitute(keys=keys, spans=f"{in_minutes(seeking_minutes)} AND {bit.sql()}")
-                partners = _SIDE.substitute(keys=partner_keys, spans=f"{in_minutes(minutes)} AND {is_partner}")
-                rows += await self._select(_GROUPS.substitute(seekers=seekers, partners=partners, is_new=is_new))
-        return [([Trace(row["tenant"], trace_id) for trace_id in row["traces"]], row["has_changed"]) for row in rows]
+                seeker_spans = f"{in_minutes(seeking_minutes)} AND {bit.sql()} AND {owners}"
+                seekers = _SIDE.substitute(keys=keys, spans=seeker_spans)
+                partners = _SIDE.substitute(
+                    keys=partner_keys, spans=f"{in_minutes(minutes)} AND {is_partner} AND {owners}"
+                )
+                rows += await self._select(_GROUPS.substitute(seekers=seekers, partners=partners, having=having))
+        return {Trace(row["tenant"], trace_id) for row in rows for trace_id in row["traces"]}
+
+
+def _select_open(seeks: Mapping[int, Seeks]) -> dict[int, Seeks]:
+    return {minute: bits for minute, bits in seeks.items() if bits & _OPEN}
 
 
 def _within_reach(minutes: Iterable[int]) -> set[int]:

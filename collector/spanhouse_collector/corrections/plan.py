@@ -16,15 +16,25 @@ from spanhouse_storage.cluster.layout import Layout
 from spanhouse_storage.ingest.native import Blocks
 from spanhouse_storage.sql import literal
 
-ROW_KEY = "cityHash64(arrived, trace_id, span_id, counting, marks, sides, toInt8(class), toInt8(entry_type), request)"
+ROW_KEY = (
+    "cityHash64(arrived, trace_id, span_id, counting, seeks, marks, sides, toInt8(class), toInt8(entry_type), request)"
+)
 """Identifies a row of `spans_v2` with its present verdict."""
 
 # The columns of a verdict that are numbers, with their types. `request` follows them.
-_NUMBERS = {"marks": "UInt8", "sides": "UInt8", "class": "Int8", "entry_type": "Int8", "counting": "UInt32"}
-_MAX_ROWS = 100_000
-_MAX_CLUSTER_ROWS = 8_000  # a node of Keeper holds 1 MiB
+_NUMBERS = {
+    "marks": "UInt8",
+    "sides": "UInt8",
+    "class": "Int8",
+    "entry_type": "Int8",
+    "counting": "UInt32",
+    "seeks": "UInt16",
+}
+_ROW_BYTES = 140  # in a statement, without the name of its request
+_MAX_BYTES = 16_000_000
+_MAX_CLUSTER_BYTES = 1_000_000  # a node of Keeper holds 1 MiB
 
-type _Verdict = tuple[int, int, int, int, int, bytes]
+type _Verdict = tuple[int, int, int, int, int, int, bytes]
 
 
 class _Change(NamedTuple):
@@ -63,8 +73,10 @@ def build_plan(
     for change in map(_Change._make, changes):
         groups[change.new is None, change.ts // DAY_NS].append(change)
     table, mutations = layout.local_table("spans_v2"), []
+    max_bytes = _MAX_CLUSTER_BYTES if layout.is_cluster else _MAX_BYTES
     for (are_copies, day), group in groups.items():
-        for rows in batched(group, _MAX_CLUSTER_ROWS if layout.is_cluster else _MAX_ROWS, strict=False):
+        longest_name = max((len(row.new[-1]) for row in group if row.new), default=0)
+        for rows in batched(group, max(1, max_bytes // (_ROW_BYTES + 2 * longest_name)), strict=False):
             verb = f"DELETE FROM {table}" if are_copies else f"ALTER TABLE {table} UPDATE {', '.join(_assign(rows))}"
             partition = str(np.datetime64(day, "D")).replace("-", "")
             mutations.append(Mutation(f"{verb} IN PARTITION ID '{partition}'", _select(tenant, rows)))
@@ -92,8 +104,8 @@ def _assign(rows: Sequence[_Change]) -> Iterator[str]:
     if names := _list_changes(rows, len(_NUMBERS)):
         numbers = {name: number for number, name in enumerate(set(names.values()), 1)}
         number = _look_up({key: numbers[name] for key, name in names.items()}, "UInt32", "toUInt32(0)")
-        texts = ", ".join(f"unhex('{name.hex()}')" for name in numbers)
-        yield f"request = transform({number}, range(1, {len(numbers) + 1}), [{texts}], request::String)"
+        texts = [name.hex() for name in numbers]  # one literal, because a statement may have only so many calls
+        yield f"request = unhex(transform({number}, range(1, {len(texts) + 1}), {texts}, hex(request::String)))"
 
 
 def _list_changes(rows: Sequence[_Change], position: int) -> dict[int, Any]:

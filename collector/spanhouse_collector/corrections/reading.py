@@ -15,17 +15,18 @@ from spanhouse_collector.corrections.extents import MAX_TRACE_SPANS, Extent, min
 from spanhouse_collector.corrections.plan import ROW_KEY, Plan, build_plan
 from spanhouse_collector.corrections.terms import Trace, in_minutes, in_traces
 
+_MAX_BYTES = 64 << 20
 # No rule needs the end of a prompt or a stack trace. The length is a multiple of four, so that base64 stays valid.
 _SHORTENED = "arrayZip(mapKeys({0}), arrayMap(value -> substring(value, 1, 1024), mapValues({0})))".format
 # As native/src/traces/stored_spans.rs reads them.
 _SPANS = Template(f"""
 SELECT {ROW_KEY}, toUInt16(greatest(shardNum(), 1) - 1), arrived, resource_id, service, scope_name, adjusted_count,
-    marks, sides, class, entry_type, toUInt32(if($is_context, 0, counting)), request,
+    marks, sides, class, entry_type, toUInt32(if($is_context, 0, counting)), seeks, request,
     trace_id, span_id, parent_span_id, ts, toUnixTimestamp64Nano(ts) + clock_offset, duration, name, kind, flags,
     workload, status, attribute_types, {_SHORTENED("attributes")},
     arrayMap(e -> (e.time, e.name, e.attribute_types, {_SHORTENED("e.attributes")}), events),
     arrayMap(l -> (l.flags, l.trace_id, l.span_id), links)
-FROM spans_v2 AS s PREWHERE $spans
+FROM spans_v2 AS s PREWHERE $spans SETTINGS max_result_bytes = $max_bytes
 """)
 _ENVIRONMENTS = Template(f"""
 SELECT id, hex(any({ENVIRONMENT_SQL})) AS environment FROM resources
@@ -34,14 +35,14 @@ GROUP BY id
 """)
 
 
-def divide(extents: Mapping[Trace, Extent]) -> Iterator[set[Trace]]:
-    """Yield the traces in parts that fit into memory, each of which has its spans close together in the table."""
-    part, spans = set[Trace](), 0
+def divide(extents: Mapping[Trace, Extent], max_spans: int = MAX_TRACE_SPANS) -> Iterator[dict[Trace, Extent]]:
+    """Yield the traces in parts, each of which has its spans close together in the table."""
+    part, spans = dict[Trace, Extent](), 0
     for trace in sorted(extents, key=lambda trace: (extents[trace].first, trace)):
-        if part and spans + extents[trace].spans > MAX_TRACE_SPANS:
+        if part and spans + extents[trace].spans > max_spans:
             yield part
-            part, spans = set(), 0
-        part.add(trace)
+            part, spans = {}, 0
+        part[trace] = extents[trace]
         spans += extents[trace].spans
     if part:
         yield part
@@ -49,9 +50,12 @@ def divide(extents: Mapping[Trace, Extent]) -> Iterator[set[Trace]]:
 
 class Judge(DatabaseTask):
     async def plan(self, tenant: str, extents: Mapping[Trace, Extent], context: Collection[Trace]) -> Plan:
-        """Return what is wrong with the spans of some traces. context: those of the traces that must not change."""
+        """Return what is wrong with the spans of some traces. Raises QueryTooLarge if they do not fit into memory.
+
+        context: those of the traces that must not change.
+        """
         spans = f"tenant = {{tenant:String}} AND {in_minutes(minutes_of(extents.values()))} AND {in_traces(extents)}"
-        sql = _SPANS.substitute(spans=spans, is_context=in_traces(context))
+        sql = _SPANS.substitute(spans=spans, is_context=in_traces(context), max_bytes=_MAX_BYTES)
         rows = await self._raw(sql, "RowBinary", tenant=tenant)
         resources = await self._rows(_ENVIRONMENTS.substitute(spans=spans), tenant=tenant)
         environments = {row["id"]: bytes.fromhex(row["environment"]) for row in resources}

@@ -64,10 +64,10 @@ HAVING has_relative OR lacks_parent
 
 
 class RelativeSearch(SpanSearch):
-    async def find(self, new: NewSpans) -> set[Trace]:
+    async def find(self, new: NewSpans, reader: ExtentReader) -> set[Trace]:
         """Return the traces of new spans that have to be judged again."""
         found, orphaned = await self._find_near(new) if new.timely else (set(), set())
-        return found | await self._find_far(new, orphaned - found)
+        return found | await self._find_far(new, orphaned - found, reader)
 
     async def _find_near(self, new: NewSpans) -> tuple[set[Trace], set[Trace]]:
         """Also return the traces with a settled span whose parent is not near."""
@@ -79,11 +79,10 @@ class RelativeSearch(SpanSearch):
         found = _select_traces(rows, "has_relative") | await self._find_copies(in_minutes(new.timely), new.is_new)
         return found, _select_traces(rows, "lacks_parent")
 
-    async def _find_far(self, new: NewSpans, orphaned: Collection[Trace]) -> set[Trace]:
+    async def _find_far(self, new: NewSpans, orphaned: Collection[Trace], reader: ExtentReader) -> set[Trace]:
         conditions = [in_minutes(new.late)] if new.late else []
         if new.seeks & Seeks.DISTANT:
             conditions.append(f"{in_minutes(new.timely)} AND {Seeks.DISTANT.sql()}")
-        reader = ExtentReader(self._store, self._limits)
         extents = await reader.read(orphaned)
         if conditions:
             extents |= await reader.read_divided(f"({' OR '.join(conditions)}) AND {new.is_new}")

@@ -25,6 +25,8 @@ MAX_TIMELY_AGE = 2 * MINUTE_S
 
 # A new leader examines the segments again that were stored so shortly before the watermark.
 _OVERLAP = 5 * MINUTE_S
+# A step takes the segments that were stored within this time, so that a backlog does not make it fail.
+_MAX_PERIOD = 10 * MINUTE_S
 _SEGMENTS = f"""
 SELECT toUnixTimestamp64Nano(arrived), toUInt32(minute), count(), toUInt32(max(stored)), groupBitOr(seeks), now()
 FROM arrivals WHERE spans > 0 AND stored >= least(toDateTime({{watermark:Int64}}, 'UTC'), now()) - {HOUR_S}
@@ -74,13 +76,18 @@ class Segments(DatabaseTask):
         self._settle = settle
         self._examined: Counter[int] | None = None  # the parts of each segment
         self._listed: list[_Row] = []
+        self._has_backlog = False
 
     async def read_new(self) -> NewSpans:
         answer = await self._raw(_SEGMENTS, "RowBinary", watermark=self.watermark)
-        rows = self._listed = [_Row(*row) for row in np.frombuffer(answer, _FORMAT).tolist()]
+        rows = [_Row(*row) for row in np.frombuffer(answer, _FORMAT).tolist()]
         if self._examined is None:
             self._examined = _count_parts([row for row in rows if row.stored < self.watermark - _OVERLAP])
-        segments = (_count_parts(rows) - self._examined).keys()
+        waiting = (_count_parts(rows) - self._examined).keys()
+        first = min((row.stored for row in rows if row.segment in waiting), default=0)
+        segments = {row.segment for row in rows if row.segment in waiting and row.stored <= first + _MAX_PERIOD}
+        self._listed = [row for row in rows if row.segment in segments or row.segment not in waiting]
+        self._has_backlog = len(self._listed) < len(rows)
         new = [row for row in rows if row.segment in segments]
         recent_seeks, new_seeks = defaultdict[int, int](int), 0
         for row in rows:
@@ -100,7 +107,7 @@ class Segments(DatabaseTask):
         settled = [row for row in self._listed if self._has_settled(row)]
         self._examined = _count_parts(settled)
         self.watermark = max((min(row.stored, row.now) for row in settled), default=self.watermark)
-        return len(settled) == len(self._listed)
+        return len(settled) == len(self._listed) and not self._has_backlog
 
     def _has_settled(self, row: _Row) -> bool:
         return abs(row.now - row.stored) >= self._settle

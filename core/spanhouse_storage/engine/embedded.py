@@ -75,6 +75,10 @@ class EmbeddedEngine:
             # Inserts and merges wake their table. Otherwise its pauses between looks for merges grow by only a tenth.
             "background_processing_pool_thread_sleep_seconds_if_nothing_to_do": "0.5",
             "background_processing_pool_task_sleep_seconds_when_no_work_multiplier": "1.5",
+            # A mutation has a task for each part of its table, and pauses whenever the queue is full. A longer queue
+            # needs no more memory as long as the tasks run one after the other instead of in turns.
+            "background_merges_mutations_concurrency_ratio": "64",
+            "background_merges_mutations_scheduling_policy": "shortest_task_first",
             # The engine counts its own allocations at once. By default, it measures the process 20 times a second, and
             # reserves the growth of a whole period for the next one.
             "memory_worker_period_ms": "1000",

@@ -21,7 +21,7 @@ _ORDER = [*LIMITED_TABLES, *POINT_TABLES]
 
 _SPACE = """
 SELECT max(bytes_on_disk) AS part, (SELECT max(unreserved_space) FROM system.disks) AS free FROM system.parts
-WHERE active AND database = currentDatabase() AND table = {table:String} AND partition_id = {id:String}
+WHERE active AND database = currentDatabase() AND table = {table:String} AND startsWith(partition_id, {id:String})
 """
 _SPACE_FACTOR = 1.2  # ClickHouse reserves a little more than the size of a part to rewrite it
 
@@ -59,16 +59,16 @@ async def delete_before(pool: QueryPool, partitions: Sequence[Partition], cutoff
             await pool.execute(f"{alter} DROP {name}", settings={"max_partition_size_to_drop": 0})
         else:  # ClickHouse rewrites only the parts that have rows on both sides of the cutoff
             if is_embedded:
-                await _require_space(pool, partition)
+                await require_space(pool, "deleting a part of a day", partition.table, partition.id)
             is_older = f"{TTLS[partition.table].time} < toDateTime({cutoff}, 'UTC')"
             await pool.execute(f"{alter} DELETE IN {name} WHERE {is_older}", settings={"mutations_sync": 1})
 
 
-async def _require_space(pool: QueryPool, partition: Partition) -> None:
-    """Fail instead of waiting for space, because signing in on a full disk waits for all running writes."""
-    (row,) = (await pool.rows(_SPACE, {"table": partition.table, "id": partition.id})).rows
+async def require_space(pool: QueryPool, purpose: str, table: str, partition_id: str = "") -> None:
+    """Fail if a mutation would wait for space, because signing in on a full disk waits for all running writes."""
+    (row,) = (await pool.rows(_SPACE, {"table": table, "id": partition_id})).rows
     if (needed := int(row["part"] * _SPACE_FACTOR)) > row["free"]:
-        raise StoreUnavailable(f"deleting a part of a day needs {needed:,} bytes of free disk space")
+        raise StoreUnavailable(f"{purpose} needs {needed:,} bytes of free disk space")
 
 
 async def _estimate_minutes(pool: QueryPool, partitions: Sequence[Partition]) -> dict[int, float]:

@@ -35,7 +35,7 @@ use crate::resources::Resource;
 use crate::scopes::Scope;
 
 /// The fields of `Verdict`.
-type Columns = (u8, u8, u8, u8, u32, Vec<u8>);
+type Columns = (u8, u8, u8, u8, u32, u16, Vec<u8>);
 /// The key of a row, its `ts`, its columns, and the new ones unless it is deleted.
 pub type Change = (u64, i64, Columns, Option<Columns>);
 
@@ -53,9 +53,13 @@ pub fn correct(
     let resources = Vec::from_iter(rows.iter().map(|row| resource_of(row, tenant, environments)));
     let scopes = Vec::from_iter(rows.iter().zip(&resources).map(|(row, resource)| scope_of(row, resource)));
     let all_headers = Vec::from_iter(rows.iter().zip(&scopes).map(|(row, scope)| row.header(scope)));
-    let must_stay = |row: usize| rows[row].verdict.counting == 0 || !environments.contains_key(&rows[row].resource_id);
+    let fixed = find_fixed_rows(&rows, environments);
+    let must_stay = |row: usize| fixed[row];
 
     let copies = find_copies(&all_headers, &find_shared_ids(&all_headers), must_stay)?;
+    // What a span seeks depends on its segment. The span that stays goes on seeking for its copies.
+    let mut seeks = Vec::from_iter(rows.iter().map(|row| row.verdict.seeks));
+    copies.iter().for_each(|(&copy, &original)| seeks[original] |= rows[copy].verdict.seeks);
     let mut headers =
         Vec::from_iter((0..rows.len()).filter(|row| !copies.contains_key(row)).map(|row| all_headers[row]));
     sort(&mut headers, &[Frame { tenant, ..Frame::default() }]);
@@ -69,14 +73,14 @@ pub fn correct(
         let Some(position) = scopes.element_offset(header.scope).filter(|&row| !must_stay(row)) else { continue };
         let row = &rows[position];
         let judged = relations.describe(header, read_content(header.message, Attributes::default())?);
-        let verdict = new_verdict(row.verdict, &judged, budgets);
+        let verdict = new_verdict(Verdict { seeks: seeks[position], ..row.verdict }, &judged, budgets);
         if verdict != row.verdict {
             let (old, new) = (span_with(row.verdict, row, header)?, span_with(verdict, row, header)?);
             changes.push((row.key, header.ts, columns_of(row.verdict), Some(columns_of(verdict))));
             let shard = &mut shards[row.shard];
             shard.red.correct(&old, -1);
             shard.red.correct(&new, 1);
-            shard.touched.push((old, row.arrived, 0));
+            shard.touched.push((new, row.arrived, 0));
         }
     }
     for (&copy, &original) in copies.iter().filter(|&(&copy, _)| !must_stay(copy)) {
@@ -91,6 +95,16 @@ pub fn correct(
         shards[row.shard].touched.push((span_with(row.verdict, row, header)?, row.arrived, 0));
     }
     Ok((changes, shards.into_iter().map(Differences::into_blocks).collect()))
+}
+
+/// Returns for each row whether it must stay as it is.
+///
+/// No statement can tell rows with one key apart. A segment that is stored again after a power failure makes such rows.
+fn find_fixed_rows(rows: &[StoredSpan], environments: &HashMap<u64, Vec<u8>>) -> Vec<bool> {
+    let mut counts = HashMap::<u64, usize>::new();
+    rows.iter().for_each(|row| *counts.entry(row.key).or_default() += 1);
+    let is_known = |row: &StoredSpan| row.verdict.counting != 0 && environments.contains_key(&row.resource_id);
+    rows.iter().map(|row| !is_known(row) || counts[&row.key] > 1).collect()
 }
 
 /// What a shard gets.
@@ -125,6 +139,7 @@ fn new_verdict<'a>(stored: Verdict, judged: &'a Span, budgets: &mut Budgets) -> 
         class: judged.class,
         entry_type: judged.entry.entry_type,
         counting: counting.encode(),
+        seeks: stored.seeks,
         request: &judged.request,
     }
 }
@@ -132,7 +147,8 @@ fn new_verdict<'a>(stored: Verdict, judged: &'a Span, budgets: &mut Budgets) -> 
 /// Returns a stored span as it counts with a verdict.
 fn span_with<'a>(verdict: Verdict, row: &StoredSpan, header: Header<'a>) -> Result<Span<'a>> {
     let Counting { has_nested_error_status, names, .. } = Counting::decode(verdict.counting);
-    let entry = Entry { entry_type: verdict.entry_type, has_nested_error_status, ..Entry::default() };
+    let entry =
+        Entry { entry_type: verdict.entry_type, has_nested_error_status, seeks: verdict.seeks, ..Entry::default() };
     let mut span =
         Span::new(header, read_content(header.message, Attributes::default())?, entry, &Overrides::default());
     (span.marks, span.call.sides, span.class) = (verdict.marks, verdict.sides, verdict.class);
@@ -141,8 +157,8 @@ fn span_with<'a>(verdict: Verdict, row: &StoredSpan, header: Header<'a>) -> Resu
 }
 
 fn columns_of(verdict: Verdict) -> Columns {
-    let Verdict { marks, sides, class, entry_type, counting, request } = verdict;
-    (marks, sides, class as u8, entry_type as u8, counting, request.to_vec())
+    let Verdict { marks, sides, class, entry_type, counting, seeks, request } = verdict;
+    (marks, sides, class as u8, entry_type as u8, counting, seeks, request.to_vec())
 }
 
 fn resource_of<'a>(row: &StoredSpan<'a>, tenant: &'a [u8], environments: &'a HashMap<u64, Vec<u8>>) -> Resource<'a> {

@@ -20,6 +20,7 @@ pub struct Verdict<'a> {
     pub class: Class,
     pub entry_type: EntryType,
     pub counting: u32,
+    pub seeks: u16,
     pub request: &'a [u8],
 }
 
@@ -127,6 +128,7 @@ fn read_verdict<'a>(row: &mut Reader<'a>) -> Result<Verdict<'a>> {
         class: classes.into_iter().find(|&known| known as u8 == class).unwrap_or_default(),
         entry_type: entry_types.into_iter().find(|&known| known as u8 == entry_type).unwrap_or_default(),
         counting: u32::from_le_bytes(row.array()?),
+        seeks: u16::from_le_bytes(row.array()?),
         request: row.delimited()?,
     })
 }

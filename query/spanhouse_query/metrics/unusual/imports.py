@@ -9,8 +9,10 @@ from spanhouse_query.store_access.reader import Reader
 IMPORT_SECONDS = 90
 """An import may still be under way for so long after its last spans."""
 
+# Corrections change the past too, but add no spans.
 _LAST_IMPORT_SQL = f"""
-SELECT toUnixTimestamp64Milli(max(stored)) AS at FROM arrivals
+SELECT toUnixTimestamp64Milli(max(stored)) AS at, toUnixTimestamp64Milli(maxIf(stored, spans > 0)) AS added_at
+FROM arrivals
 WHERE tenant = {{tenant:String}} AND stored > now() - {DAY_S} AND minute < arrived - {{age:UInt32}}
 """
 _LAST_ROLLED_UP_IMPORT_SQL = f"""{_LAST_IMPORT_SQL}
@@ -20,7 +22,7 @@ _LAST_ROLLED_UP_IMPORT_SQL = f"""{_LAST_IMPORT_SQL}
 _IMPORTED_MINUTES_SQL = f"""
 SELECT DISTINCT toUnixTimestamp(minute) AS start FROM arrivals
 WHERE tenant = {{tenant:String}} AND minute BETWEEN {{since:UInt32}} AND {{now:UInt32}} - {MAX_DELAY}
-    AND arrayExists(time -> abs(time::Int64 - {{now:UInt32}}) < {IMPORT_SECONDS}, [arrived, stored])
+    AND spans > 0 AND arrayExists(time -> abs(time::Int64 - {{now:UInt32}}) < {IMPORT_SECONDS}, [arrived, stored])
 """
 
 
@@ -28,7 +30,7 @@ async def read_version(reader: Reader, start: int, end: int, age: int) -> int:
     """Return a number that changes if spans are added to a period. It may ignore those that are less than `age` old."""
     if reader.store.is_embedded:
         return reader.store.red_write_count(start * SECOND_NS, end * SECOND_NS) or 0
-    return await _read_last_import(reader, age)
+    return await _read_last_import(reader, age, "at")
 
 
 async def read_source_version(reader: Reader, source: Source, start: int, end: int, age: int) -> int:
@@ -42,7 +44,8 @@ async def read_source_version(reader: Reader, source: Source, start: int, end: i
 
 async def is_importing(reader: Reader, age: int) -> bool:
     """Return whether spans that were older than `age` have just been stored."""
-    return abs(reader.now / SECOND_NS - await _read_last_import(reader, age) / SECOND_MS) < IMPORT_SECONDS
+    added_at = await _read_last_import(reader, age, "added_at")
+    return abs(reader.now / SECOND_NS - added_at / SECOND_MS) < IMPORT_SECONDS
 
 
 async def list_imported_minutes(reader: Reader, since: int) -> list[int]:
@@ -51,7 +54,7 @@ async def list_imported_minutes(reader: Reader, since: int) -> list[int]:
     return sorted(row["start"] for row in rows)
 
 
-async def _read_last_import(reader: Reader, age: int) -> int:
+async def _read_last_import(reader: Reader, age: int, column: str) -> int:
     key = "last import", age
     (row,) = await reader.cache.read(key, lambda: reader.rows(_LAST_IMPORT_SQL, age=age), version=reader.now)
-    return int(row["at"])
+    return int(row[column])
