@@ -97,3 +97,13 @@ def test_metrics_of_rules_and_slos_count_the_corrected_requests(service, tenant)
 
     assert increase("request='query Menu'") == increase("request!=''") == 10
     assert increase("status_code='STATUS_CODE_ERROR'") == 3
+
+
+def test_series_that_all_spans_have_left_is_not_listed(service, tenant):
+    shapes.late_step(trace := Trace(time.time_ns() - 3 * MINUTE))
+    send(service, tenant, trace[1:], trace[:1])
+    correct(service)
+
+    query = "sum by (span_kind) (increase(traces_spanmetrics_latency_sum{span_name='deliver'}[10m]))"
+    rows = service.get("/prometheus/api/v1/query", {"query": query}, tenant=tenant)["data"]["result"]
+    assert [row["metric"] for row in rows] == [{"span_kind": "SPAN_KIND_INTERNAL"}]

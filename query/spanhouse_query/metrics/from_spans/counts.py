@@ -266,6 +266,8 @@ def spans_sql(metric: SpanMetric, selected: SpanRows, red: str, where: str) -> s
         each_code = " ARRAY JOIN mapKeys(client_errors) AS code, mapValues(client_errors) AS weight"
     elif metric.measure == "failed_ns":
         measures, where = "sumMap(r.failed_buckets) AS buckets", f"{where} AND notEmpty(r.failed_buckets)"
+    # A view has no rows whose spans were all taken back.
+    having = "HAVING sum(r.spans) != 0" if metric.measure == "duration_ns" and not selected.view else ""
     return f"""
 SELECT
     {labels},
@@ -274,7 +276,7 @@ SELECT
 FROM ({red}
 ) AS r{each_code}
 WHERE {selected.where} AND {where}
-GROUP BY {", ".join(keys)}
+GROUP BY {", ".join(keys)} {having}
 """
 
 
