@@ -291,7 +291,13 @@ async def test_role_of_a_rule_stays_after_the_rule_has_gone(store, tenants):
 
 
 async def test_split_traces_that_need_no_correction_are_not_read(store, tenants, monkeypatch):
-    monkeypatch.delattr(Judge, "plan")
+    judged, plan = set(), Judge.plan
+
+    def record(judge, tenant, extents, context):
+        judged.update(trace.id for trace in extents)
+        return plan(judge, tenant, extents, context)
+
+    monkeypatch.setattr(Judge, "plan", record)
     trace = Trace(time.time_ns(), has_flags=False)
     for shape in (field_traces.model, field_traces.message, field_traces.proxy):
         shape(trace)
@@ -299,6 +305,7 @@ async def test_split_traces_that_need_no_correction_are_not_read(store, tenants,
 
     await create_job(store).step()
 
+    assert judged.isdisjoint(item.trace_id for _, item in trace)
     assert tenants.rows(f"SELECT max(corrections) FROM red_1m {OF_TENANT}") == [(0,)]
 
 
