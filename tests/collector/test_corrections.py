@@ -67,6 +67,10 @@ class Tenants:
     def rows(self, sql, tenant="parts"):
         return [tuple(row.values()) for row in self._store.rows(sql, {"tenant": self._prefix + tenant})]
 
+    def set_back_storage(self, tenant, minutes):
+        update = f"ALTER TABLE {self._store.layout.local_table('arrivals')} UPDATE stored = stored - {60 * minutes}"
+        self._store.command(f"{update} WHERE tenant = '{self._prefix}{tenant}' SETTINGS mutations_sync = 1")
+
     def forget_segments(self):
         """Otherwise the job of each later test would examine them again."""
         self._store.command(f"DELETE FROM arrivals WHERE startsWith(tenant, '{self._prefix}')")
@@ -320,6 +324,22 @@ async def test_step_is_due_after_a_pause_until_the_segments_have_settled(store, 
     monkeypatch.setattr("spanhouse_collector.corrections.job.time", later)
     assert patient.is_due()
     assert hasty.is_due() != store.is_embedded
+
+
+async def test_backlog_is_examined_in_several_steps(store, tenants):
+    if store.layout.is_cluster:
+        pytest.skip("a mutation reaches only the first of the test shards")
+    job, count_spans = create_job(store), f"SELECT count() FROM spans_v2 {OF_TENANT}"
+    await job.step()
+    for tenant, age in (("earlier", 30 * MINUTE), ("later", 0)):
+        spans = [("web", span(kind=SERVER, start=time.time_ns() - 5 * MINUTE - age))]
+        tenants.send(tenant, spans, spans)
+    tenants.set_back_storage("earlier", minutes=30)
+
+    await job.step()
+    assert [tenants.rows(count_spans, tenant) for tenant in ("earlier", "later")] == [[(1,)], [(2,)]]
+    await job.step()
+    assert tenants.rows(count_spans, "later") == [(1,)]
 
 
 async def test_counts_stay_until_the_spans_have_changed(store, tenants, monkeypatch):

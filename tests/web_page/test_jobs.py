@@ -55,7 +55,9 @@ def find_why_checkout_fails(user: User) -> None:
     user.read(user.page.get_by_role("region", name="Origin").get_by_role("definition").filter(has_text="2.4.1"))
     user.select(user.page.get_by_role("link", name="All traces"))
     user.select(user.page.get_by_text("What do these spans have in common?"))
-    user.read(rows(user, "Significant differences").filter(has_text=re.compile(r"user\.tier.*gold.*100%")))
+    differences = rows(user, "Significant differences")
+    expect(differences).to_have_text([re.compile(r"status.*error.*100%"), re.compile(r"user\.tier.*gold.*100%")])
+    user.read(differences.last)
 
 
 def find_why_storefront_is_slow(user: User) -> None:

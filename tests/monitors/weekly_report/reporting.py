@@ -48,7 +48,9 @@ async def store_eventful_week(store, tenant, folder):
     for title, days in (("earlier", 8), ("checkout fails", 3), ("later", -1)):
         clock.now = end = MONDAY - days * DAY_MS + HOUR_MS
         cause = Cause(node="ledger", verdict="likely", basis="failures", failed_traces=40, began_here=38)
-        times = {"started_at": end - HOUR_MS, "noticed_at": end - HOUR_MS, "ended_at": end}
+        alerted_at = end - HOUR_MS + 3 * MINUTE_MS
+        times = {"began_at": end - HOUR_MS, "started_at": alerted_at, "noticed_at": alerted_at}
+        times |= {"repaired_at": end, "ended_at": end + 7 * MINUTE_MS}
         await alerting.write(tenant, [Incident(id=f"i{days}", title=title, severity="critical", cause=cause, **times)])
     for name in ("catalog", "checkout", "idle"):
         document = json.dumps({"name": name, "service": name, "objective": 99.9})

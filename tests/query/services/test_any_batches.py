@@ -4,6 +4,8 @@ import random
 import time
 
 import pytest
+from spanhouse_query.metrics.unusual.imports import is_importing, list_imported_minutes
+from spanhouse_query.store_access.reader import Reader
 
 from tests.query.edge_rollup import correct, create_corrections, create_rollup, run_step
 from tests.support import related_spans as shapes
@@ -107,3 +109,19 @@ def test_series_that_all_spans_have_left_is_not_listed(service, tenant):
     query = "sum by (span_kind) (increase(traces_spanmetrics_latency_sum{span_name='deliver'}[10m]))"
     rows = service.get("/prometheus/api/v1/query", {"query": query}, tenant=tenant)["data"]["result"]
     assert [row["metric"] for row in rows] == [{"span_kind": "SPAN_KIND_INTERNAL"}]
+
+
+def test_correction_of_old_minutes_is_no_import(service, tenant):
+    """An import holds back alerts about missing traffic."""
+    if service.store.layout.is_cluster:
+        pytest.skip("a mutation reaches only the first of the test shards")
+    shapes.graphql(trace := Trace(time.time_ns() - 20 * MINUTE))
+    send(service, tenant, trace[:3], trace[3:])
+    correct(service)
+    # Only the rows of the correction remain, as if the spans had been stored long ago.
+    service.store.command(f"DELETE FROM arrivals WHERE tenant = '{tenant}' AND spans > 0")
+    reader_now = Reader(service.store, tenant, time.time_ns())
+
+    assert service.store.rows(f"SELECT count() > 0 AS has_rows FROM arrivals WHERE tenant = '{tenant}'")[0]["has_rows"]
+    assert service.client.portal.call(list_imported_minutes, reader_now, 0) == []
+    assert not service.client.portal.call(is_importing, reader_now, 0)
