@@ -66,8 +66,8 @@ class Corrections(BackgroundJob):
             self._next_search = time.monotonic() + 2 * self._settle - self._interval
             await self._journal.wait_for_spans()
             await self._extents.look_around(new.minutes)
-            found = await self._relatives.find(new, self._extents) | await self._pairs.find(new)
-            for tenant, traces in groupby(sorted(found), attrgetter("tenant")):
+            candidates = await self._relatives.find(new, self._extents) | await self._pairs.find(new)
+            for tenant, traces in groupby(sorted(candidates), attrgetter("tenant")):
                 for part in divide(await self._extents.read(set(traces))):
                     await self._correct(tenant, part)
             for search in (self._relatives, self._pairs, self._extents):

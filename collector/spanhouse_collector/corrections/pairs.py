@@ -68,12 +68,12 @@ class PairSearch(SpanSearch):
             seeks = {minute: bits for minute, bits in new.recent_seeks.items() if minute in minutes}
         else:
             seeks = await self._read_seeks(minutes)
-        found = await self._read(minutes, _select_open(seeks), "true", has_changed)
+        changed = await self._read(minutes, _select_open(seeks), "true", has_changed)
         if new.seeks & Seeks.DISTANT:
             long_spans = f"{in_minutes(new.minutes)} AND {new.is_new} AND {Seeks.DISTANT.sql()}"
             minutes, owners = await self._locate(long_spans, _IS_CONSUMER)
-            found |= await self._read(minutes, _select_open(await self._read_seeks(minutes)), owners, has_changed)
-        return found
+            changed |= await self._read(minutes, _select_open(await self._read_seeks(minutes)), owners, has_changed)
+        return changed
 
     async def find_partners(self, extents: Mapping[Trace, Extent]) -> set[Trace]:
         """Return the traces of the groups that some traces belong to."""

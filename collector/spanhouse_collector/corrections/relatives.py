@@ -66,8 +66,8 @@ HAVING has_relative OR lacks_parent
 class RelativeSearch(SpanSearch):
     async def find(self, new: NewSpans, reader: ExtentReader) -> set[Trace]:
         """Return the traces of new spans that have to be judged again."""
-        found, orphaned = await self._find_near(new) if new.timely else (set(), set())
-        return found | await self._find_far(new, orphaned - found, reader)
+        related, orphaned = await self._find_near(new) if new.timely else (set(), set())
+        return related | await self._find_far(new, orphaned - related, reader)
 
     async def _find_near(self, new: NewSpans) -> tuple[set[Trace], set[Trace]]:
         """Also return the traces with a settled span whose parent is not near."""
@@ -76,8 +76,8 @@ class RelativeSearch(SpanSearch):
         near = f"ts >= toDateTime({since}, 'UTC') AND ts < toDateTime64({until}, 9, 'UTC')"
         seeks = {minute: bits for minute, bits in new.recent_seeks.items() if min(new.timely) <= minute < until}
         rows = await self._join(near, seeks, has_settled=new.has_settled)
-        found = _select_traces(rows, "has_relative") | await self._find_copies(in_minutes(new.timely), new.is_new)
-        return found, _select_traces(rows, "lacks_parent")
+        related = _select_traces(rows, "has_relative") | await self._find_copies(in_minutes(new.timely), new.is_new)
+        return related, _select_traces(rows, "lacks_parent")
 
     async def _find_far(self, new: NewSpans, orphaned: Collection[Trace], reader: ExtentReader) -> set[Trace]:
         conditions = [in_minutes(new.late)] if new.late else []

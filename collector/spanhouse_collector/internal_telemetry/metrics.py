@@ -243,7 +243,7 @@ class CollectorMetrics(DeclaredMetrics):
     )
     quarantine_bytes = gauge("spanhouse_quarantine_bytes", "bytes", "Size of these files.")
 
-    # Rollup of the service map
+    # Corrections of spans
     corrected_spans = counter(
         "spanhouse_spans_corrected_total", "spans", "Spans that count differently since their relatives have arrived."
     )
@@ -257,6 +257,8 @@ class CollectorMetrics(DeclaredMetrics):
         "Time for which corrections of spans have failed or been running. Meanwhile, requests can depend on the "
         "batches of their spans.",
     )
+
+    # Rollup of the service map
     edge_minutes = counter("spanhouse_edge_minutes_total", "minutes", "Minutes of the service map that were rolled up.")
     edge_spans = counter(
         "spanhouse_edge_spans_matched_total", "spans", "Spans that this collector has matched for the rollup."

@@ -73,8 +73,8 @@ class Observation:
 def find_marks(observation: Observation, periods: Periods, *, can_be_silent: bool = True) -> Iterator[Mark]:
     """Yield the marks of a service or operation, the worst first. Usual errors come last.
 
-    can_be_silent: False for calls and inner steps, which a healthy service may need
-    only at its start, and for scripts.
+    can_be_silent: False for calls and inner steps, which a healthy service may need only at its start, and
+    for scripts.
     """
     failure, slowdown = observation.judgement
     if failure and not failure.usual:
