@@ -140,16 +140,18 @@ class QueryPool:
         parameters: Mapping[str, Any] | None = None,
         tenant: str | None = None,
         *,
+        environment: str | None = None,
         settings: Mapping[str, str | int | float] | None = None,
         limits: QueryLimits | None = None,
     ) -> Rows:
         """Run a SELECT statement. Raises StoreError.
 
-        parameters: values of its placeholders `{name:Type}`. tenant: if given, the rows of all others are hidden.
+        parameters: values of its placeholders `{name:Type}`.
+        tenant, environment: if given, the rows of all others are hidden. See `TenantFilter`.
         """
 
         def run(client: Client, limit_settings: dict[str, Any]) -> Rows:
-            tenant_filter = self._tenant_filter.settings(client, sql, tenant)
+            tenant_filter = self._tenant_filter.settings(client, sql, tenant, environment)
             current_sql, replica_settings = from_current_replica(sql, self.layout)
             all_settings = self._combine(limit_settings, settings) | tenant_filter
             all_settings |= {**replica_settings, **self.layout.read_settings}
@@ -168,13 +170,14 @@ class QueryPool:
         tenant: str | None = None,
         *,
         output: str,
+        environment: str | None = None,
         settings: Mapping[str, str | int | float] | None = None,
         limits: QueryLimits | None = None,
     ) -> bytes:
         """Run a SELECT statement, and return its result as bytes in the ClickHouse format `output`. See `rows`."""
 
         def run(client: Client, limit_settings: dict[str, Any]) -> bytes:
-            tenant_filter = self._tenant_filter.settings(client, sql, tenant)
+            tenant_filter = self._tenant_filter.settings(client, sql, tenant, environment)
             clause = settings_clause(self._combine(limit_settings, settings) | tenant_filter)
             sql_text, sql_parameters = split_long_arrays(sql, parameters or {})
             return client.raw_query(f"{sql_text}\n{clause}", sql_parameters, dict(self.layout.read_settings), output)

@@ -26,6 +26,7 @@ END = (NOW // MINUTE - 1) * MINUTE
 RANGE = f"from={END - 60 * MINUTE}&to={END}"
 ORDINARY = [f"payments-indexer-for-northern-warehouses-{number:03}" for number in range(300)]
 ENVIRONMENT = "deployment.environment.name"
+OTHER_PAGES = ("Dashboards", "Metrics", "Insights", "Hosts")
 BOTH_HOURS = range(-119, 0, 2)
 
 
@@ -116,17 +117,28 @@ def test_links_keep_the_environment_and_all_pages_select_it(session: BrowserSess
     expect(rows(page).locator("bdi")).to_have_text(["ads"])
     navigation.get_by_role("link", name="Traces").click()
     expect(rows(page, "Traces")).to_have_count(6)
-    for name in ("Overview", "Map", "Logs", "Errors", "Explain", "Databases", "Queues"):
+    for name in ("Overview", "Map", "Logs", "Errors", "Explain", "Databases", "Queues", *OTHER_PAGES):
         navigation.get_by_role("link", name=name).click()
         expect(page.get_by_role("heading", level=1)).to_have_text(name)
         expect(page.get_by_label("Environment", exact=True)).to_have_value("staging")
         wait_until_loaded(page)
         expect(page.get_by_role("alert")).to_have_count(0)
     # A page that cannot select it has no selector, but passes it on.
-    navigation.get_by_role("link", name="Hosts").click()
+    navigation.get_by_role("link", name="Checks").click()
     expect(page.get_by_label("Environment")).to_have_count(0)
     navigation.get_by_role("link", name="Services").click()
     expect(rows(page).locator("bdi")).to_have_text(["ads"])
+
+
+def test_span_is_ranked_among_those_of_its_environment(session: BrowserSession, server: RunningServer) -> None:
+    query = {"service": "ads", "environment": "staging", "from": END - 30 * MINUTE, "to": END, "limit": 1}
+    (trace,) = server.get_json("/api/v1/traces", **query)["traces"]
+    page = open_page(session, f"/traces/{trace['trace_id']}")
+
+    page.get_by_role("treegrid", name="Spans").get_by_text("ads").first.click()
+
+    # Staging sends a request every ten minutes, and production one every two.
+    expect(page.get_by_role("complementary", name="Selected span")).to_contain_text(re.compile(r"of [34] spans"))
 
 
 def test_map_shows_the_services_of_a_team(session: BrowserSession) -> None:

@@ -126,7 +126,7 @@ async def _read_samples(context: RequestContext, catalogue: Catalogue, reads: Se
 async def _select(context: RequestContext, parts: tuple[NamedPart, ...], labels: frozenset[str]) -> Selection:
     """Return all recent series of some metrics, with some resource labels."""
     # The catalogue is read once for a round, during which series may arrive or be recorded.
-    identities = await read_identities(context.reader, context.cache)
+    identities = await read_identities(context.reader)
     key, version = ("recent series", parts, labels, identities.digest), await read_series_version(context)
     now = context.reader.now // MILLISECOND_NS
     if version.value is None or (selection := context.cache.get(key, Selection, version.value)) is None:

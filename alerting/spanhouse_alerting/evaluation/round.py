@@ -115,6 +115,9 @@ class Round:
     def _is_in_memory(self, name: str) -> bool:
         return name == ALERTS or name in self._memory
 
+    def _environment_of(self, job: Job) -> str:
+        return self.rules.groups[job.rule.group].definition.environment
+
     def _plan(self, jobs: Sequence[Job], catalogue: Catalogue) -> tuple[list[Job], list[Read]]:
         """Return the jobs that may have an effect, and their reads. Finish the others."""
         remaining: list[Job] = []
@@ -127,6 +130,8 @@ class Round:
                 job.finish("no data")
                 continue
             remaining.append(job)
+            if self._environment_of(job):  # shared reads are of all environments
+                continue
             with limit_computation(self.queries.tenant, self._max_seconds):
                 shared = (read for read in job.plan() if read.selector.metric_name != UNUSUAL_GAUGE)
                 reads |= {read: None for read in shared if not self._is_in_memory(read.selector.metric_name)}
@@ -150,11 +155,14 @@ class Round:
             return matrix
 
         def fetch_series(job: Job, read: Read) -> Matrix:
+            name, environment = read.selector.metric_name, self._environment_of(job)
+            if environment and name != UNUSUAL_GAUGE and not self._is_in_memory(name):
+                return call(partial(reader.read, read, environment))
             if (result := results.get(read)) is not None:
                 if isinstance(result, Exception):
                     raise result
                 return result
-            if (name := read.selector.metric_name) == UNUSUAL_GAUGE:
+            if name == UNUSUAL_GAUGE:
                 alerts = self.alerts.list_alerts(job.rule)
                 read_gauge = partial(self.unusual.read, self.queries, self.now, job.rule, alerts, read)
                 matrix, reader.inexact_calls[read] = call(read_gauge)

@@ -89,12 +89,13 @@ class SharedReader:
         await run_all([self._read_batch(batch, results) for batch in remaining if batch])
         return results
 
-    async def read(self, read: Read) -> Matrix:
+    async def read(self, read: Read, environment: str | None = None) -> Matrix:
         """Read the series of one selector, as a query of the API does."""
         name, query = read.selector.metric_name, read.query
         if name not in ("", LOG_RANGE, ANALYSIS_GAUGE) and name not in self.catalogue:
             return Matrix.empty(query.steps.count)
-        with self._queries.context(self._now) as context, anyio.fail_after(self._max_seconds):
+        queries = replace(self._queries, environment=environment)
+        with queries.context(self._now) as context, anyio.fail_after(self._max_seconds):
             if name == LOG_RANGE:
                 return await read_log_range(context, read.selector, query.steps, read.grouping)
             source = self.catalogue.source(context, name)

@@ -96,12 +96,14 @@ class RuleGroup(Section):
     """Rules that are evaluated in order, at the same instants.
 
     query_offset: how much earlier the data is read. limit: most alerts or series of a rule; 0 means the default.
+    environment: if set, the rules read what a query with this parameter does.
     """
 
     name: str = Field(min_length=1)
     interval: _Duration = DEFAULT_INTERVAL
     query_offset: _Duration | None = None
     limit: int = 0
+    environment: str = ""
     labels: dict[str, str] = Field(default_factory=dict)
     rules: tuple[Rule, ...] = ()
 

@@ -16,7 +16,7 @@ _OPERATORS = {">": "above", ">=": "at least", "<": "below", "<=": "at most"}
 _UNITS = {"latency": "s", "error_rate": "ratio", "errors": "/s", "requests": "/s"}
 _TYPES = {"latency": "high-latency", "error_rate": "errors", "errors": "errors"}
 _FORMATS = {"s": "humanizeDuration", "ratio": "humanizePercentage"}
-_SPAN_KEYS = ("service", "operation", "environment", "percentile", "window")
+_SPAN_KEYS = ("service", "operation", "percentile", "window")
 _REQUEST_METRICS = ("spanhouse_service_requests_total", "spanhouse_service_request_seconds")
 _SPAN_METRICS = ("spanhouse_service_spans_total", "spanhouse_service_span_seconds")
 _GROUP = '{{ range $key, $text := $labels }}{{ if ne $key "__name__" }}, {{ $key }}={{ $text }}{{ end }}{{ end }}'
@@ -117,8 +117,12 @@ class SimpleRule(Section):
         if self.receivers and self.measure == "promql":  # or series that differ only in this label would collide
             labels["exported_receiver"] = "{{ $labels.receiver }}"
         labels |= {"type": _TYPES[self.measure]} if self.measure in _TYPES else {}
+        # The expressions of other measures name their environment.
+        if environment := self.environment if self.measure == "promql" else "":
+            labels["environment"] = _literal(environment)
         rule = {"alert": self.name, "expr": self.expr, "for": format_duration_ms(self.for_), "labels": labels}
-        return RuleGroup.model_validate({"name": self.name, "rules": [rule | {"annotations": self._annotations()}]})
+        group = {"name": self.name, "rules": [rule | {"annotations": self._annotations()}]}
+        return RuleGroup.model_validate(group | {"environment": environment})
 
     def _rate(self, metric: str, *matchers: str, window: int = 0) -> str:
         names = {"service": self.service, "environment": self.environment}

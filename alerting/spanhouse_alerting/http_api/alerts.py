@@ -12,7 +12,7 @@ from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_alerting.evaluation.accepted_level import reports_silence
 from spanhouse_alerting.http_api.answers import AcknowledgementAnswer, AlertAnswer, AlertsAnswer, LifeCycleState
-from spanhouse_alerting.http_api.listing import MAX_VERSIONS, EnvironmentListParameters, list_records
+from spanhouse_alerting.http_api.listing import MAX_VERSIONS, ListParameters, list_records
 from spanhouse_alerting.incidents.grouping import environments_of
 from spanhouse_alerting.incidents.incident import nodes_of
 from spanhouse_alerting.records.acknowledgement import Acknowledgement, find_acknowledgement
@@ -33,7 +33,7 @@ def _check_matchers(text: str) -> str:
 MatchersText = Annotated[str, Field(examples=['severity="critical"']), AfterValidator(_check_matchers)]
 
 
-class AlertsParameters(EnvironmentListParameters):
+class AlertsParameters(ListParameters):
     at: Instant | None = Field(None, description="An earlier instant, instead of a time range.")
     state: LifeCycleState | None = None
     filter: MatchersText = Field("", description="Matchers of labels, in the syntax of Alertmanager.")
@@ -61,7 +61,7 @@ async def list_alerts(alerting: Alerting, context: RequestContext, parameters: A
             (parameters.from_ is not None or alert.expires_at is None or at < alert.expires_at)
             and matches(matchers, alert.routed_labels)
             and parameters.node in (None, *nodes_of(alert.labels))
-            and (not parameters.environment or parameters.selects(environments_of([alert])))
+            and context.reader.shows(environments_of([alert]))
             and parameters.state in (None, _status(alert, acknowledgements, at))
         )
 

@@ -35,7 +35,9 @@ _prometheus = partial(prometheus_endpoint, is_query=False)
 _read_state = partial(Endpoint, permission=Action.READ, signals=(), expires="alerts")
 ENDPOINTS = [
     _read_state("GET /incidents", incidents.list_incidents, "Incidents with their causes"),
-    _read_state("GET /incidents/{id}", incidents.get_incident, "An incident with its alerts and history"),
+    _read_state(
+        "GET /incidents/{id}", incidents.get_incident, "An incident with its alerts and history", has_environments=False
+    ),
     Endpoint("POST /incidents/{id}/acknowledge", acknowledge_incident, "Acknowledge an incident", Action.ACKNOWLEDGE),
     Endpoint("POST /incidents/{id}/accept", accept_incident, "Accept its levels as usual", Action.CHANGE_RULES),
     Endpoint("POST /incidents/{id}/analyze", analyze_incident, "Search for the cause again", Action.CHANGE_INCIDENTS),
@@ -63,7 +65,9 @@ ENDPOINTS = [
     Endpoint("POST /notifications/test", send_test, "Send a test message", Action.SEND_TEST),
     Endpoint("GET /slos", slos.list_slos, "Error budgets and burn rates", Action.READ),
     Endpoint("POST /slos/preview", slos.preview_slo, "The error budget that an objective would have", Action.READ),
-    Endpoint("GET /slos/{name:path}", slos.get_slo, "An objective with its burn-down", Action.READ),
+    Endpoint(
+        "GET /slos/{name:path}", slos.get_slo, "An objective with its burn-down", Action.READ, has_environments=False
+    ),
     Endpoint("PUT /slos/{name:path}", slos.put_slo, "Store an objective", Action.CHANGE_SLOS),
     Endpoint("DELETE /slos/{name:path}", slos.delete_slo, "Delete an objective", Action.CHANGE_SLOS),
     _read_state("GET /receivers", list_all_receivers, "Receivers without their secrets", is_query=False),

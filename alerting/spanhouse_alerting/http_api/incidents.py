@@ -26,7 +26,7 @@ from spanhouse_alerting.http_api.answers import (
     IncidentsAnswer,
 )
 from spanhouse_alerting.http_api.handling import find_acknowledged, find_silenced
-from spanhouse_alerting.http_api.listing import MAX_VERSIONS, EnvironmentListParameters, list_records
+from spanhouse_alerting.http_api.listing import MAX_VERSIONS, ListParameters, list_records
 from spanhouse_alerting.http_api.notifications import notification_answer
 from spanhouse_alerting.incidents.case import fired_at
 from spanhouse_alerting.incidents.description import name_alert, one_line
@@ -48,9 +48,7 @@ class IncidentParameters(Parameters):
     id: str
 
 
-async def list_incidents(
-    alerting: Alerting, context: RequestContext, parameters: EnvironmentListParameters
-) -> IncidentsAnswer:
+async def list_incidents(alerting: Alerting, context: RequestContext, parameters: ListParameters) -> IncidentsAnswer:
     tenant = context.reader.tenant
     unlisted = find_unlisted(alerting.state(tenant)[Incident].values(), alerting.clock())
     incidents, meta = await list_records(
@@ -60,7 +58,7 @@ async def list_incidents(
         parameters,
         period=lambda incident: (incident.started_at, incident.ended_at),
         includes=lambda incident: (
-            not (incident.merged_into or incident.id in unlisted) and parameters.selects(incident.environments)
+            not (incident.merged_into or incident.id in unlisted) and context.reader.shows(incident.environments)
         ),
         order=_incident_order,
     )

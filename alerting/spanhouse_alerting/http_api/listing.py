@@ -1,6 +1,6 @@
 """What the lists of the native API share: a time range, and records from memory or from the history."""
 
-from collections.abc import Callable, Collection, Hashable
+from collections.abc import Callable, Hashable
 from operator import attrgetter
 from typing import Self
 
@@ -41,13 +41,6 @@ class ListParameters(Parameters):
         """Return whether a period in milliseconds overlaps the time range. Without a range, all periods do."""
         begins_in_time = self.to is None or start * MILLISECOND_NS < self.to
         return begins_in_time and (self.from_ is None or end is None or end * MILLISECOND_NS >= self.from_)
-
-
-class EnvironmentListParameters(ListParameters):
-    environment: str | None = Field(None, description="Only those of this environment, and those that name none.")
-
-    def selects(self, environments: Collection[str]) -> bool:
-        return not self.environment or not environments or self.environment in environments
 
 
 async def list_records[R: Record](

@@ -36,7 +36,6 @@ _MAX_WINDOW = 366 * DAY_MS
 
 class SlosParameters(Parameters):
     service: str | None = Field(None, description="Only the objectives of this service.")
-    environment: str | None = Field(None, description="Only the objectives that count this environment, or all.")
 
 
 class SloBody(Slo):
@@ -63,7 +62,7 @@ class PreviewSloParameters(Parameters):
 async def list_slos(alerting: Alerting, context: RequestContext, parameters: SlosParameters) -> SlosAnswer:
     tenant = context.reader.tenant
     slos = [slo for slo in _all_slos(alerting, tenant) if parameters.service in (None, slo.service)]
-    slos = [slo for slo in slos if not parameters.environment or slo.environment in ("", parameters.environment)]
+    slos = [slo for slo in slos if context.reader.shows([slo.environment])]
     return SlosAnswer(slos=[await _read_slo(alerting, tenant, slo) for slo in slos])
 
 

@@ -9,7 +9,7 @@ from typing import Any
 import xxhash
 from spanhouse_access.roles import Action
 from spanhouse_query.interface.endpoints import NoParameters
-from spanhouse_query.interface.tenant_data import RequestContext
+from spanhouse_query.interface.tenant_data import Reader, RequestContext
 
 from spanhouse_alerting.http_api.answers import FailingReceiver, HealthAnswer, SummaryAnswer
 from spanhouse_alerting.http_api.handling import find_acknowledged, find_silenced
@@ -56,7 +56,7 @@ class AlertingSource:
 
 async def alerts_summary(alerting: Alerting, context: RequestContext, parameters: NoParameters) -> SummaryAnswer:
     tenant = context.reader.tenant
-    summarize = partial(_summarize, _health(alerting, tenant), context.may(Action.ACKNOWLEDGE))
+    summarize = partial(_summarize, _health(alerting, tenant), context.may(Action.ACKNOWLEDGE), context.reader)
     summary = await alerting.compute(tenant, summarize)
     return summary.model_copy(update={"read_only_because": _why_read_only(alerting)})
 
@@ -65,16 +65,18 @@ def _why_read_only(alerting: Alerting) -> str | None:
     return alerting.group_configuration.refusal() if alerting.group_configuration else None
 
 
-def _summarize(health: HealthAnswer, can_write: bool, snapshot: Snapshot) -> SummaryAnswer:
+def _summarize(health: HealthAnswer, can_write: bool, reader: Reader, snapshot: Snapshot) -> SummaryAnswer:
     state = snapshot.state
     unlisted = find_unlisted(state[Incident].values(), snapshot.now)
     incidents = [incident for key, incident in state[Incident].items() if not incident.ended_at and key not in unlisted]
+    incidents = [incident for incident in incidents if reader.shows(incident.environments)]
     unhandled = [
         incident
         for incident in incidents
         if not (find_acknowledged(snapshot, incident) or find_silenced(snapshot, incident))
     ]
     firing = [alert for alert in state[Alert].values() if alert.state == "firing"]
+    firing = [alert for alert in firing if reader.shows(environments_of([alert]))]
     firing.sort(key=lambda alert: SEVERITIES.index(alert.severity))  # so that the highest one of a node counts
     return SummaryAnswer(
         **dict(health),

@@ -81,7 +81,9 @@ async def find_cause(
     services = _select_services(nodes, graph, other_nodes)
     environment = await _select_environment(context, alerts, services)
     has_traces = services and not _describe_lost_traffic(alerts, graph)
-    explained = await _explain_alerts(context, case, period, services, environment) if has_traces else None
+    explained = (
+        await _explain_alerts(context.in_environment(environment), case, period, services) if has_traces else None
+    )
     if explained and origins and not _belongs_to(explained.node, origins, graph, other_nodes):
         explained = None
     first = await to_thread.run_sync(find_first_cause, alerts, graph, other_nodes, origins)
@@ -155,9 +157,7 @@ async def _read_new_versions(context: RequestContext, services: set[str], since:
     ]
 
 
-async def _explain_alerts(
-    context: RequestContext, case: Case, period: Period, services: Set[str], environment: str | None
-) -> Cause | None:
+async def _explain_alerts(context: RequestContext, case: Case, period: Period, services: Set[str]) -> Cause | None:
     """Compare the requests of services with their baseline, if possible from the moment at which they changed."""
     alerts, onset = case.harm_alerts, None
     types = {alert.labels.get("type") for alert in alerts}
@@ -169,7 +169,6 @@ async def _explain_alerts(
         needs_baseline=False,
         only_failures=types == {"errors"},
         queues_of=frozenset(nodes_of_alerts(alerts)),
-        environment=environment,
     )
     end = period.recent.end
     # An earlier change belongs to another fault.

@@ -81,16 +81,16 @@ class GraphReader:
             return graph
         graphs = dict.fromkeys(names, graph.without_symptoms())
         for name in sorted(names.intersection(environments)):
-            graphs[name] = await self._read_environment(replace(context, environment=name), period.recent, ranges)
+            graphs[name] = await self._read_environment(context.in_environment(name), period.recent, ranges)
         return replace(graph, by_environment=graphs)
 
     async def _read_environment(
         self, context: RequestContext, window: TimeRange, ranges: Sequence[TimeRange]
     ) -> CallGraph:
         for time_range in ranges:
-            if (context.environment, time_range) not in self._past:
-                self._past[context.environment, time_range] = await read_loads(context, time_range)
-        past = [self._past[context.environment, time_range] for time_range in ranges]
+            if (context.reader.environment, time_range) not in self._past:
+                self._past[context.reader.environment, time_range] = await read_loads(context, time_range)
+        past = [self._past[context.reader.environment, time_range] for time_range in ranges]
         recent = await read_loads(context, window)
         graph = await add_reasons(context, await to_thread.run_sync(_compare, recent, past), recent, window)
         if graph.harm["failing"].affected:

@@ -18,10 +18,10 @@ from typing import Any, NamedTuple
 from anyio import to_thread
 from spanhouse_query.interface.errors import reason_columns, write_reason
 from spanhouse_query.interface.services import (
-    IN_ENVIRONMENT,
     Peer,
     display_names,
     find_callees,
+    in_environment,
     qualified_display_names,
 )
 from spanhouse_query.interface.tenant_data import (
@@ -35,7 +35,7 @@ from spanhouse_query.interface.tenant_data import (
 from spanhouse_runtime.units import SECOND_NS
 from spanhouse_storage import StoreError
 from spanhouse_storage.semantics.conventions import HTTP_STATUS, RPC_STATUS
-from spanhouse_storage.semantics.span_columns import ENVIRONMENT_SQL, IS_ERROR, first_attribute
+from spanhouse_storage.semantics.span_columns import IS_ERROR, first_attribute
 
 from spanhouse_alerting.incidents.call_errors import MANY_NODES, find_obstacle, is_caused_by_client
 from spanhouse_alerting.incidents.call_graph import Call, CallGraph, Reason
@@ -80,7 +80,7 @@ FROM
     SELECT service::String AS name, {_HOST} AS host, count() OVER (PARTITION BY name) AS hosts,
         max(attributes['k8s.node.name'] != '') AS is_node,
         max(id IN (SELECT resource_id FROM spans_v2 WHERE {SPANS_IN_RANGE})) AS is_alive
-    FROM resources WHERE {SENDERS_OF_RANGE} AND %s
+    FROM resources WHERE {SENDERS_OF_RANGE}
     GROUP BY name, host
 )
 GROUP BY host
@@ -116,9 +116,8 @@ def _limit_window(window: TimeRange, loads: Loads) -> TimeRange:
 
 
 async def _read_failures(context: RequestContext, graph: CallGraph, window: TimeRange) -> list[_Failure]:
-    sql = _FAILURES_SQL % (IN_ENVIRONMENT if context.environment else "true")
-    parameters = {**range_parameters(window), "environment": context.environment or ""}
-    rows = await context.reader.rows_with(_SETTINGS, sql, parameters)
+    sql = _FAILURES_SQL % in_environment(context.reader)
+    rows = await context.reader.rows_with(_SETTINGS, sql, range_parameters(window))
     servers = await _name_servers(context.reader, rows, window)
 
     def describe(row: Mapping[str, Any]) -> _Failure:
@@ -187,10 +186,10 @@ async def _read_dead_hosts(context: RequestContext, graph: CallGraph, failures: 
     last_failure = max((failure.at for failure in failures if failure.call[1] in graph.unreached), default=None)
     if last_failure is None:
         return {}
-    is_selected = f"{ENVIRONMENT_SQL} IN ('', {{environment:String}})" if context.environment else "true"
     parameters = range_parameters(TimeRange(last_failure - _SILENCE, last_failure + _SILENCE))
-    names = {"services": sorted(graph.unreached), "environment": context.environment or ""}
-    rows = await context.reader.rows_with(_SETTINGS, _DEAD_HOSTS_SQL % is_selected, {**parameters, **names})
+    rows = await context.reader.rows_with(
+        _SETTINGS, _DEAD_HOSTS_SQL, {**parameters, "services": sorted(graph.unreached)}
+    )
     return {service: row["host"] for row in rows for service in row["services"]}
 
 

@@ -189,9 +189,17 @@ def _divide(sums: history.Values, counts: history.Values) -> list[float | None]:
 
 ENDPOINTS = [
     Endpoint(
-        "GET /checks", ChecksApi.list_checks, "Checks with their state in each location, worst first", Action.READ
+        "GET /checks",
+        ChecksApi.list_checks,
+        "Checks with their state in each location, worst first",
+        Action.READ,
+        has_environments=False,
     ),
     Endpoint(
-        "GET /checks/{name}", ChecksApi.show_check, "A check with its history, durations and failures", Action.READ
+        "GET /checks/{name}",
+        ChecksApi.show_check,
+        "A check with its history, durations and failures",
+        Action.READ,
+        has_environments=False,
     ),
 ]

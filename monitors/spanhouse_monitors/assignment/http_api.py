@@ -82,5 +82,11 @@ def _compare(name: str, digest: int, state: AgentState) -> tuple[SyncStatus, str
 
 
 ENDPOINTS = [
-    Endpoint("GET /agents/{id:path}", get_agent, "The state of an agent and of its checks, worst first", Action.READ)
+    Endpoint(
+        "GET /agents/{id:path}",
+        get_agent,
+        "The state of an agent and of its checks, worst first",
+        Action.READ,
+        has_environments=False,
+    )
 ]

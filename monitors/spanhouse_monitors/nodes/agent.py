@@ -45,6 +45,7 @@ class Agent:
     host_name: str = ""
     region: str = ""
     zone: str = ""
+    environment: str = ""
     coordinates: tuple[float, float] | None = None  # latitude and longitude
     address: str = ""
     os: str = ""

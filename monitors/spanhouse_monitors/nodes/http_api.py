@@ -66,6 +66,7 @@ async def list_nodes(nodes: Nodes, context: RequestContext, parameters: NodesPar
         selected = [node for node in machines if node.agent.id in full_at]
         selected.sort(key=lambda node: full_at[node.agent.id])
     selected = [node for node in selected if parameters.selects(node.agent)]
+    selected = [node for node in selected if context.reader.shows([node.agent.environment])]
     counts = Counter(node.status for node in selected)
     selected = [node for node in selected if parameters.status in (None, node.status)]
     answers = (describe_node(node, forecasts.get(node.agent.id, ()), now) for node in selected[: parameters.limit])
@@ -151,7 +152,13 @@ def describe_node(node: Node, forecasts: Sequence[Forecast], now: int) -> NodeAn
 ENDPOINTS = [
     Endpoint("GET /locations", list_locations, "Locations with coordinates, and the health of nodes", Action.READ),
     Endpoint("GET /nodes", list_nodes, "Nodes with their health, worst first", Action.READ),
-    Endpoint("GET /nodes/{id:path}", get_node, "A node with its watchers and its usage in the last hour", Action.READ),
+    Endpoint(
+        "GET /nodes/{id:path}",
+        get_node,
+        "A node with its watchers and its usage in the last hour",
+        Action.READ,
+        has_environments=False,
+    ),
     Endpoint(
         "DELETE /nodes/{id:path}",
         remove_node,

@@ -37,7 +37,7 @@ async def list_locations(nodes: Nodes, context: RequestContext, parameters: Site
     counts: defaultdict[tuple[str, float, float], Counter[NodeStatus]] = defaultdict(Counter)
     if any(agent.coordinates for agent in await nodes.registry.agents(tenant)):
         for node in await nodes.read(tenant, now):
-            if node.agent.coordinates:
+            if node.agent.coordinates and context.reader.shows([node.agent.environment]):
                 counts[node.agent.location, *node.agent.coordinates][node.status] += 1
     sites = [_describe_site(*place, statuses) for place, statuses in sorted(counts.items())]
     sites.sort(key=lambda site: STATUSES.index(site.status))

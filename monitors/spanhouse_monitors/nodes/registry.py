@@ -12,6 +12,7 @@ from spanhouse_alerting.analysis.host_capacity import AMOUNT_METRICS
 from spanhouse_query.interface.tenant_data import TenantQueries
 from spanhouse_runtime.units import DAY_MS, MINUTE_MS, unix_milliseconds
 from spanhouse_storage import Store, StoreError
+from spanhouse_storage.semantics.conventions import ENVIRONMENT, first_value
 from spanhouse_storage.table_watch import TableWatch
 
 from spanhouse_monitors.nodes.agent import Agent, parse_capabilities
@@ -227,6 +228,7 @@ def _build_agent(agent_id: str, uptimes: Sequence[_Series], check_series: Sequen
         host_name=resource.get("host.name", ""),
         region=resource.get("cloud.region", ""),
         zone=resource.get("cloud.availability_zone", ""),
+        environment=first_value(resource, ENVIRONMENT),
         coordinates=_parse_coordinates(resource.get("spanhouse.agent.coordinates", "")),
         address=resource.get("spanhouse.agent.address", ""),
         os=resource.get("os.type", ""),

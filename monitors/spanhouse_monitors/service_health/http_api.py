@@ -10,7 +10,6 @@ from spanhouse_query.interface.endpoints import Duration, Endpoint, Parameters
 from spanhouse_query.interface.services import (
     MAX_DEPTH,
     Edge,
-    EnvironmentParameter,
     HealthStatus,
     Judgement,
     ObservedNode,
@@ -48,7 +47,6 @@ _QUEUE_PROBLEMS: dict[State | None, tuple[HealthStatus, str]] = {
 
 class HealthParameters(Parameters):
     service: str = Field(description="Name of the service.")
-    environment: EnvironmentParameter = None
     window: Duration = Field("5m", validate_default=True, gt=0, description="How far back requests count.")
     depth: int = Field(MAX_DEPTH, ge=0, le=MAX_DEPTH, description="Maximum number of calls to a dependency.")
     slow: Duration | None = Field(
@@ -65,7 +63,6 @@ class HealthApi:
     clock: Callable[[], int] = unix_milliseconds
 
     async def show_health(self, context: RequestContext, parameters: HealthParameters) -> ServiceHealth:
-        context = replace(context, environment=parameters.environment or None)
         reader, now = context.reader, self.clock()
         end = now * MILLISECOND_NS
         window = align_window(TimeRange(max(0, end - parameters.window), end), reader.now, context.settings.retention)

@@ -158,7 +158,7 @@ def _find_delivery_problem(reports: WeeklyReports, tenant: str) -> str | None:
 
 
 ENDPOINTS = [
-    Endpoint("GET /weekly-report", get_weekly_report, "The report of a week", Action.READ),
+    Endpoint("GET /weekly-report", get_weekly_report, "The report of a week", Action.READ, has_environments=False),
     Endpoint("POST /weekly-report/send", send_weekly_report, "Send a report now", Action.SEND_TEST),
     Endpoint(
         "GET /weekly-report/schedule", get_report_schedule, "When the report is sent", Action.READ, is_query=False

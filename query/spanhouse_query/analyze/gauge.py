@@ -85,6 +85,8 @@ def _parse(context: RequestContext, selector: Selector) -> tuple[Analysis, int]:
     if len(values) < len(matchers) or selector.alternatives[1:]:
         raise BadExpression(f"{ANALYSIS_GAUGE} takes {', '.join(_MATCHERS)}, each once with =; put conditions in q")
     values = {name: value for name, value in values.items() if value}
+    if environment := values.pop("environment", None):
+        context = context.in_environment(environment)
     try:
         if not MINUTE_MS <= (window := parse_duration_ms(values.pop("window", "5m"))) <= DAY_MS:
             raise ValueError("window must be from 1m to 1d")

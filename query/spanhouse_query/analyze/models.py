@@ -6,7 +6,7 @@ from pydantic import Field
 
 from spanhouse_query.filters.span_filter import SpanKind
 from spanhouse_query.http_api.answers import Answer
-from spanhouse_query.http_api.parameters import DEFAULT_POINTS, Duration, EnvironmentParameter, RangeParameters
+from spanhouse_query.http_api.parameters import DEFAULT_POINTS, Duration, RangeParameters
 from spanhouse_query.store_access.check_spans import ChecksParameter
 from spanhouse_query.store_access.reader import Meta, RangeAnswer
 
@@ -17,7 +17,6 @@ MinPeople = Annotated[int, Field(ge=2, le=100, description="With `person`: the l
 class AnalyzeParameters(RangeParameters):
     signal: Literal["spans", "logs"] = Field("spans", description="Whether to analyze spans or log records.")
     service: str | None = Field(None, description="Service of the span or record.")
-    environment: EnvironmentParameter = None
     q: str | None = Field(
         None,
         description="Filter as for /api/v1/traces or /api/v1/logs. One on whole traces selects all their spans.",

@@ -197,7 +197,7 @@ class Analysis:
 
     async def select(self, time_range: TimeRange) -> SpanFilter:
         parameters, node = self.parameters, self.search.node if self.search else None
-        common = parameters.model_dump(include={"environment", "q"})
+        common = parameters.model_dump(include={"q"})
         common["service"] = parameters.service or None
         if self.subject is LOG:
             records = await build_log_filter(self.reader, time_range, node, traces=parameters.traces, **common)

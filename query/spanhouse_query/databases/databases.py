@@ -83,7 +83,7 @@ class DatabaseAnswer(BaseModel):
 async def list_databases(context: RequestContext, parameters: PeerListParameters) -> DatabasesAnswer:
     """Return the databases that were called in the range, which is extended to whole minutes."""
     window = align_window(parameters.range, context.reader.now, context.settings.retention)
-    edges, databases = await _read_databases(parameters.narrow(context), window)
+    edges, databases = await _read_databases(context, window)
     databases.sort(key=lambda database: (*_rank(database), -database.total_ns, database.name))
     return DatabasesAnswer(databases=databases, meta=await build_meta(context, edges))
 
@@ -91,9 +91,7 @@ async def list_databases(context: RequestContext, parameters: PeerListParameters
 async def get_database(context: RequestContext, parameters: PeerParameters) -> DatabaseAnswer:
     """Return the calls to a database over time. The range is extended to whole steps."""
     timeline = Timeline.of(context, parameters.range, parameters.step)
-    edges, databases = await _read_databases(
-        parameters.narrow(context), timeline.window, parameters.name, timeline.step
-    )
+    edges, databases = await _read_databases(context, timeline.window, parameters.name, timeline.step)
     if not databases:
         raise no_calls(parameters.name)
     points = await to_thread.run_sync(_build_points, edges.table, timeline)
@@ -115,7 +113,7 @@ async def _read_databases(
     async def read(period: TimeRange) -> dict[Place, Sample]:
         return measure_callees((await read_calls(context, period, node_names, name)).edges.table)
 
-    source = SampleSource(context, ("databases", name, context.environment), read)
+    source = SampleSource(context, ("databases", name), read)
     usual = await source.read_past(align_window(usual_period(context, window), now))
     judgements = await read_judgements(source, window, measure_callees(edges.table), usual)
     return edges, await to_thread.run_sync(_build_databases, edges, previous.table.merge("server"), judgements, now)

@@ -13,12 +13,13 @@ from spanhouse_query.databases.statement_query import statements_sql
 from spanhouse_query.databases.trace_filter import database_filter, statement_filter
 from spanhouse_query.filters.values import Bindings
 from spanhouse_query.http_api.endpoint import RequestContext
+from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.service_map.edges import align_window
 from spanhouse_query.service_map.nodes import span_count_sql
 from spanhouse_query.service_map.peer_calls import CallTotals, build_totals
-from spanhouse_query.service_map.scope import EnvironmentParameters, in_environment
 from spanhouse_query.services.percentiles import Latency, build_latency
 from spanhouse_query.services.rollups import select_red_source
+from spanhouse_query.store_access.ownership import in_environment
 from spanhouse_query.store_access.reader import Meta
 from spanhouse_query.store_access.time_range import TimeRange, range_parameters
 from spanhouse_query.thresholds import MIN_REQUESTS, STATEMENT_SLOWDOWN
@@ -32,7 +33,7 @@ _READ_SETTINGS: Settings = {
 }
 
 
-class StatementsParameters(EnvironmentParameters):
+class StatementsParameters(RangeParameters):
     """Parameters of the statements of a database."""
 
     database: str = Field(description="Name on the service map.", examples=["redis"])
@@ -85,7 +86,6 @@ class StatementsAnswer(BaseModel):
 
 async def list_statements(context: RequestContext, parameters: StatementsParameters) -> StatementsAnswer:
     """Group the calls to a database by statement. The range is extended to whole minutes."""
-    context = parameters.narrow(context)
     name, window = parameters.database, align_window(parameters.range, context.reader.now)
     answer = await _read_statements(context, name, window, parameters.limit)
     if answer is None:
@@ -130,9 +130,9 @@ async def _read_statements(
     active = TimeRange(first, last + MINUTE_NS)
     periods = select_periods(active, await _count_spans(context, active), database.counts["stored"][0])
     bind = Bindings()
-    sql = statements_sql(periods, bind, where=in_environment(context))
+    sql = statements_sql(periods, bind, where=in_environment(context.reader))
     parameters = {**bind.parameters, **range_parameters(active), "peers": stored_names, "limit": limit}
-    rows = await reader.rows_with(_READ_SETTINGS, sql, parameters | {"environment": context.environment or ""})
+    rows = await reader.rows_with(_READ_SETTINGS, sql, parameters)
     (totals,) = build_totals(database, edges.covered_range, reader.now)
     is_sample = periods != [active]
     calls_read, stored_read, total = (rows[0][key] if rows else 0 for key in ("all_calls", "all_stored", "total"))

@@ -17,7 +17,6 @@ from spanhouse_query.errors.states import ErrorState, StoredState, describe_stat
 from spanhouse_query.filters import LOG
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import (
-    EnvironmentParameter,
     Instant,
     Parameters,
     RangeParameters,
@@ -64,8 +63,6 @@ class ResolveParameters(ErrorIdParameters):
 class ErrorParameters(RangeParameters, ErrorIdParameters):
     """A group of exceptions in a time range."""
 
-    environment: EnvironmentParameter = None
-
 
 class ErrorAnswer(BaseModel):
     """A group of exceptions. If it has none in the range, its `count` is 0, and the rest is from its last hour."""
@@ -81,8 +78,8 @@ class ErrorAnswer(BaseModel):
 
 async def error_group(context: RequestContext, parameters: ErrorParameters) -> ErrorAnswer:
     _, step = align_to_step(parameters.range, None, default_points=DEFAULT_POINTS)
-    row = await _read_group(context, parameters.id, parameters.range, step, parameters.environment)
-    has_latest = row is None or (not parameters.environment and parameters.range.end >= context.reader.now)
+    row = await _read_group(context, parameters.id, parameters.range, step)
+    has_latest = row is None or parameters.range.end >= context.reader.now
     row = row or await _read_last_hour(context, parameters.id) | {"count": 0, "by_step": {}}
     states = await find_states(context, [row], await read_states(context.reader), has_latest=has_latest)
     (group,) = await build_groups(context, [row], states, with_causes=True)
@@ -148,10 +145,8 @@ async def _change(
     return describe_state(state, int(row["last_seen"]))
 
 
-async def _read_group(
-    context: RequestContext, group: str, time_range: TimeRange, step: int, environment: str | None = None
-) -> dict[str, Any] | None:
-    read = partial(read_groups, context, ERROR_SQL, time_range, environment=environment, id=group, step=step)
+async def _read_group(context: RequestContext, group: str, time_range: TimeRange, step: int) -> dict[str, Any] | None:
+    read = partial(read_groups, context, ERROR_SQL, time_range, id=group, step=step)
     rows = await read(compared_frames=1)
     if rows and not rows[0]["count"]:
         # With a filter for outer spans, the list has their group, whose frames can differ from those of inner spans.
@@ -172,7 +167,8 @@ async def _read_last_hour(context: RequestContext, group: str) -> dict[str, Any]
     last = (await find_last_times(context, [group])).get(group)
     row = await _read_group(context, group, TimeRange(max(0, last - HOUR_NS), last + 1), HOUR_NS) if last else None
     if row is None:
-        raise not_found(f"no stored span or log record has an exception of the group {group}")
+        place = f" in {context.reader.environment}" if context.reader.environment else ""
+        raise not_found(f"no stored span or log record{place} has an exception of the group {group}")
     return row
 
 

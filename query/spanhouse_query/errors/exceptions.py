@@ -93,7 +93,6 @@ async def read_groups(
     time_range: TimeRange,
     *,
     service: str | None = None,
-    environment: str | None = None,
     q: str | None = None,
     compared_frames: int | None = None,
     **more: object,
@@ -103,13 +102,15 @@ async def read_groups(
     q: filter on spans, which also selects log records, see `_select_records`.
     compared_frames: see `build_is_repeated`. Without it, `is_repeated` is never set, so do not count.
     """
-    where = await build_span_filter(context.reader, time_range, service=service, environment=environment, q=q)
+    where = await build_span_filter(context.reader, time_range, service=service, q=q)
     parameters = {**where.parameters, "variable": _VARIABLE, **FRAME_PATTERNS, **more}
     is_repeated = "0" if compared_frames is None else await build_is_repeated(context.reader, where, compared_frames)
     logged = None
     if await has_logged_exceptions(context.reader, time_range, service):
         own = await _select_records(context.reader, where, q) if q and q.strip() else Condition("", {})
-        records = logged_exceptions_sql(of_service=service is not None, of_environment=bool(environment), where=own.sql)
+        records = logged_exceptions_sql(
+            of_service=service is not None, of_environment=bool(context.reader.environment), where=own.sql
+        )
         repeats = "0"
         if compared_frames is not None:
             repeats = await build_is_record_repeated(context.reader, time_range, service, records, compared_frames)

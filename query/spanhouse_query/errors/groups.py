@@ -14,7 +14,7 @@ from spanhouse_query.errors.messages import shorten_message
 from spanhouse_query.errors.states import ErrorState, StateName, StoredState, describe_state, read_states
 from spanhouse_query.filters import LOG
 from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import Duration, EnvironmentParameter, RangeParameters, align_to_step
+from spanhouse_query.http_api.parameters import Duration, RangeParameters, align_to_step
 from spanhouse_query.store_access.reader import Meta
 from spanhouse_query.traces.exception_names import STACK_START, name_exception
 from spanhouse_query.traces.resources import StoredResource, read_resources
@@ -25,7 +25,6 @@ _SUMMARY_LENGTH = 120
 
 class ErrorsParameters(RangeParameters):
     service: str | None = Field(None, description="Only exceptions of this service.")
-    environment: EnvironmentParameter = None
     q: str | None = Field(None, description="Filter on spans. It also applies to log records without a span.")
     state: StateName | None = Field(None, description="Only groups in this state. A regression is open.")
     step: Duration | None = Field(
@@ -120,9 +119,9 @@ async def error_groups(context: RequestContext, parameters: ErrorsParameters) ->
     stored = await read_states(context.reader)
     limit = parameters.limit + len(stored)
     values: dict[str, Any] = {"step": step, "limit": limit, "stored": list(stored)}
-    values |= parameters.model_dump(include={"service", "environment", "q"})
+    values |= parameters.model_dump(include={"service", "q"})
     rows = await read_groups(context, ERRORS_SQL, parameters.range, compared_frames=1, **values)
-    has_latest = not (parameters.q or parameters.environment) and parameters.range.end >= context.reader.now
+    has_latest = not parameters.q and parameters.range.end >= context.reader.now
     states = await find_states(context, rows, stored, has_latest=has_latest)
     sizes, counts = _count_by_state(rows, states)
     names = [parameters.state] if parameters.state else literals(StateName)

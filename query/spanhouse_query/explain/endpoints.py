@@ -13,7 +13,7 @@ from spanhouse_query.explain.first_data import explain_with_any_baseline
 from spanhouse_query.explain.onset import begin_at_onset
 from spanhouse_query.explain.question import Question
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
-from spanhouse_query.http_api.parameters import EnvironmentParameter, Instant, RangeParameters
+from spanhouse_query.http_api.parameters import Instant, RangeParameters
 from spanhouse_query.store_access.time_range import MAX_STORED_TIME, TimeRange
 
 # A problem usually begins some minutes before somebody notices it.
@@ -32,7 +32,6 @@ class ExplainParameters(RangeParameters):
         [], max_length=100, description="Explain only the spans of these services, and the spans below them."
     )
     operation: str | None = Field(None, description="Explain only the spans with this name. It needs `service`.")
-    environment: EnvironmentParameter = None
     percentile: float | None = Field(
         None, ge=50, le=99.9, examples=[95], description="Explain this percentile of the latency instead of the mean."
     )
@@ -74,7 +73,6 @@ async def explain_change(context: RequestContext, parameters: ExplainParameters)
         baseline=parameters.baseline,
         services=frozenset(parameters.service),
         operation=parameters.operation,
-        environment=parameters.environment or None,
         percentile=parameters.percentile,
         limit=parameters.limit,
     )

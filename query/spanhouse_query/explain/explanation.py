@@ -54,7 +54,7 @@ _MAX_LIVE_SPANS_PER_SECOND = 2000
 
 async def explain(context: RequestContext, question: Question) -> Explanation:
     """Compare the traces of both ranges, or their rollups if the spans of one are deleted. It ends in time."""
-    context, budget = replace(context, environment=question.environment), Budget(question.omitted)
+    budget = Budget(question.omitted)
     kept_from = context.spans_missing_before(min(question.baseline.start, question.window.start))
     explanation, harm = None, ""
     # The metadata of the answer needs this query, for which there may be no time later.

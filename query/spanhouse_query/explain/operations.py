@@ -53,8 +53,8 @@ class OperationTotals:
 
 
 async def read_view(context: RequestContext, time_range: TimeRange, question: Question) -> RequestView:
-    """Return the view of the question's environment. Like traces, it has sidecars."""
-    return await RequestView.read(context, time_range, environment=question.environment, shows_sidecars=True)
+    """Return the view that has sidecars, like traces."""
+    return await RequestView.read(context, time_range, shows_sidecars=True)
 
 
 async def read_totals(context: RequestContext, time_range: TimeRange, question: Question) -> OperationTotals:

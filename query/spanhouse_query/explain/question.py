@@ -11,7 +11,6 @@ class Question:
     """What to explain.
 
     services: only their spans and the spans below them count; empty for all. operation: only those with this name.
-    environment: only requests in it count; None for all.
     percentile: of the latency, from 50 to 99.9; None for the mean. limit: the number of causes.
     needs_baseline: if False, a baseline without traces counts as one without failures, as after an installation.
     only_failures: leave out the changes that do not explain why requests fail.
@@ -23,7 +22,6 @@ class Question:
     baseline: TimeRange
     services: frozenset[str] = frozenset()
     operation: str | None = None
-    environment: str | None = None
     percentile: float | None = None
     limit: int = 10
     needs_baseline: bool = True

@@ -20,7 +20,7 @@ from spanhouse_query.filters.span_filter import MAX_DURATION
 from spanhouse_query.service_map.node_names import display_names, qualified_display_names
 from spanhouse_query.service_map.peer_services import Peer, find_callees
 from spanhouse_query.store_access.ownership import IN_ENVIRONMENT
-from spanhouse_query.store_access.reader import SMALL_READ, Reader
+from spanhouse_query.store_access.reader import ALL_ENVIRONMENTS, SMALL_READ, Reader
 from spanhouse_query.store_access.request_definition import RequestDefinition
 from spanhouse_query.store_access.roles import read_roles
 from spanhouse_query.store_access.time_range import TimeRange
@@ -141,7 +141,7 @@ async def read_sample(
     if not plan.slices:
         return Sample(_NO_SPANS, plan, plan.share)
     selected = _IS_OF_SERVICES if question.services else "true"
-    selected += f" AND {IN_ENVIRONMENT}" if question.environment else ""
+    selected += f" AND {IN_ENVIRONMENT} {ALL_ENVIRONMENTS}" if reader.environment else ""
     selected += "" if question.operation is None else f" AND {has_operation('name')}"
     time_range = TimeRange(plan.slices[0].reach.start, plan.slices[-1].reach.end)
     definition = RequestDefinition(await read_roles(reader, time_range), shows_sidecars=True)
@@ -154,7 +154,6 @@ async def read_sample(
     parameters: dict[str, Any] = {
         "services": sorted(question.services),
         "operation": question.operation or "",
-        "environment": question.environment or "",
         "keys": [0, *boosts],
         "boosts": [1.0, *boosts.values()],
         "most": max_spans,

@@ -13,7 +13,7 @@ from spanhouse_query.filters.trace_grammar import read_traces
 from spanhouse_query.filters.trace_reach import SPANS_NEAR_RANGE, find_reach
 from spanhouse_query.http_api.problems import Problem, invalid_parameter
 from spanhouse_query.store_access.ownership import LOG_IN_ENVIRONMENT
-from spanhouse_query.store_access.reader import Reader
+from spanhouse_query.store_access.reader import ALL_ENVIRONMENTS, Reader
 from spanhouse_query.store_access.time_range import MAX_STORED_TIME, SPANS_IN_RANGE, TimeRange, range_parameters
 
 _FROM, _TO = (f"fromUnixTimestamp64Nano({{{name}:Int64}}, 'UTC')" for name in ("from", "to"))
@@ -26,6 +26,10 @@ LOG_MINUTES = f"""(
     SELECT tenant, minute AS ts, service, severity, records, bytes FROM log_counts_1m
     WHERE toStartOfHour(minute) BETWEEN toStartOfHour({_FROM}) AND toStartOfHour({_TO}))"""
 """The counts of the hours of a range, with the columns that conditions on the time, service and severity need."""
+RECORD_BYTES = (
+    "length(body) + arraySum((key, text) -> length(key) + length(text), mapKeys(attributes), mapValues(attributes))"
+)
+"""What a record adds to `log_counts_1m.bytes`."""
 SPANS_FROM = "spans_from"
 """A parameter that only conditions with a filter on traces have."""
 
@@ -37,7 +41,6 @@ async def build_log_filter(
     /,
     *,
     service: str | None = None,
-    environment: str | None = None,
     q: str | None = None,
     traces: str | None = None,
     uses_index: bool = True,
@@ -52,8 +55,8 @@ async def build_log_filter(
     conditions = [Condition(LOGS_IN_RANGE, range_parameters(time_range))]
     if service is not None:
         conditions.append(Condition("service = {service:String}", {"service": service}))
-    if environment:
-        conditions.append(Condition(LOG_IN_ENVIRONMENT, {"environment": environment}))
+    if reader.environment:
+        conditions.append(Condition(LOG_IN_ENVIRONMENT, {}))
     if node is None and q and q.strip():
         node = report_readings(reader, read_search(q, LOG))
     if node is not None:
@@ -90,4 +93,4 @@ async def _traces_condition(reader: Reader, time_range: TimeRange, text: str) ->
     # The spans have their own range, which stays the same while a search reads the records in windows.
     sql = sql.replace("{from:", "{spans_from:").replace("{to:", "{spans_to:")
     bounds = {SPANS_FROM: time_range.start, "spans_to": time_range.end}
-    return Condition(sql, spans.parameters | bounds)
+    return Condition(f"{sql} {ALL_ENVIRONMENTS}", spans.parameters | bounds)

@@ -15,7 +15,7 @@ from spanhouse_query.filters.grammar import read_search
 from spanhouse_query.filters.operation_names import compare_operation
 from spanhouse_query.store_access.long_spans import NO_PERIODS, LaterPeriods, find_later_periods
 from spanhouse_query.store_access.ownership import IN_ENVIRONMENT
-from spanhouse_query.store_access.reader import WITHIN_SHARD, Reader
+from spanhouse_query.store_access.reader import ALL_ENVIRONMENTS, WITHIN_SHARD, Reader
 from spanhouse_query.store_access.roles import read_roles
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
 
@@ -58,7 +58,6 @@ async def build_span_filter(
     *,
     q: str | None = None,
     service: str | None = None,
-    environment: str | None = None,
     operation: str | None = None,
     kind: str | None = None,
     status: str | None = None,
@@ -86,8 +85,8 @@ async def build_span_filter(
     if service and (sidecars := (await read_roles(reader, time_range, may_be_old=True)).stand_ins(service)):
         values["with_sidecars"] = [service, *sidecars]
         comparisons["service"] = "service IN {with_sidecars:Array(String)}"
-    if environment:
-        values["environment"], comparisons["environment"] = environment, IN_ENVIRONMENT
+    if reader.environment:
+        comparisons["environment"] = IN_ENVIRONMENT
     conditions = [_in_range(later.periods), *comparisons.values()]
     if error is not None:
         conditions.append(IS_ERROR if error else f"NOT {IS_ERROR}")
@@ -99,6 +98,8 @@ async def build_span_filter(
         conditions.append(condition.sql)
         parameters |= condition.parameters
     per_span = node is None or not depends_on_others(node)
+    if not per_span:
+        conditions[0] += f" {ALL_ENVIRONMENTS}"
     where = SpanFilter(" AND ".join(conditions), parameters, per_span, later)
     return where if where.per_span and "FROM trace_index" not in where.sql else await keep_on_shards(reader, where)
 

@@ -21,7 +21,7 @@ from spanhouse_query.http_api.admission import (
     Audience,
     Permission,
 )
-from spanhouse_query.http_api.parameters import Parameters
+from spanhouse_query.http_api.parameters import ENVIRONMENT_PARAMETER, Parameters
 from spanhouse_query.http_api.problems import (
     BODY,
     Problem,
@@ -44,20 +44,26 @@ class RequestContext:
     """What a handler needs to answer a request.
 
     admission: None for work that no client has requested, such as the evaluation of rules.
-    environment: if set, only the calls of this environment are read.
     shows_sidecars: whether sidecars are nodes of the service map, instead of parts of their workloads.
     """
 
     reader: Reader
     settings: QueryConfig
     admission: Admission | None = None
-    environment: str | None = None
     shows_sidecars: bool = False
     recent_data: RecentData = field(default_factory=RecentData)
 
     @property
     def cache(self) -> TenantCache:
         return self.reader.cache
+
+    def in_environment(self, name: str | None) -> RequestContext:
+        """Return the context whose reader has one environment, or all."""
+        return replace(self, reader=self.reader.in_environment(name))
+
+    @property
+    def unfiltered(self) -> RequestContext:
+        return self.in_environment(None)
 
     @property
     def identity(self) -> Identity:
@@ -133,6 +139,7 @@ class Endpoint:
     expires: the data whose retention limits the answer. If the request begins earlier, the response says so. None
         leaves this to the handler.
     warns_of_damage: whether damage in the range of the request is a warning, for answers without `meta`.
+    has_environments: whether `environment` selects a part of what it reads. A trace in the path always stays whole.
     replaces: whether it may replace a registered endpoint with the same method and path.
     """
 
@@ -154,6 +161,7 @@ class Endpoint:
     signals: tuple[str, ...] = ("traces", "metrics", "logs")
     expires: DataKind | None = "days"
     warns_of_damage: bool = False
+    has_environments: bool = True
     replaces: bool = False
     dependencies: tuple[object, ...] = ()
     methods: tuple[str, ...] = field(init=False)
@@ -165,6 +173,7 @@ class Endpoint:
         methods, path = self.method_and_path.split(" ")
         self.methods, self.path = tuple(methods.split(",")), self.prefix + path
         self.pattern = re.sub(r"{.*?}", "{}", self.path)
+        self.has_environments &= "GET" in self.methods and "trace_id" not in self.path_parameters
         if not isinstance(self.permission, Action | Audience):
             raise TypeError(f"the endpoint {self.path} needs a permission")
         signature = inspect.signature(self.handler)
@@ -182,6 +191,8 @@ class Endpoint:
 
     async def bound_handler(self, context: RequestContext, parameters: Any) -> BaseModel | Response:
         """Run the handler with its dependencies."""
+        if self.has_environments:
+            context = context.in_environment(parameters.environment)
         await context.reader.include_imports(parameters.earliest or 0)
         if self.expires and parameters.earliest is not None:
             context.reader.note_expiry(self.expires, parameters.earliest)
@@ -207,6 +218,8 @@ class Endpoint:
     def query_parameters(self) -> list[str]:
         """Names of the query parameters as clients write them."""
         names = [info.alias or name for name, info in self.parameters.model_fields.items()]
+        if "GET" in self.methods:
+            names.append(ENVIRONMENT_PARAMETER)
         return [name for name in names if name not in (BODY, *self.path_parameters)]
 
     @property
@@ -234,8 +247,10 @@ class Endpoint:
 
     def validate(self, values: Mapping[str, Any], now: int) -> Parameters:
         """Return the parameters of a call. Raises Problem (400)."""
+        values = dict(values)
+        environment = values.pop(ENVIRONMENT_PARAMETER, None) if "GET" in self.methods else None
         try:
-            return self.parameters.model_validate(values, context={"now": now})
+            return self.parameters.model_validate(values, context={"now": now}).select_environment(environment)
         except ValidationError as error:
             raise validation_problem(error) from None
 

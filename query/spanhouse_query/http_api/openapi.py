@@ -17,7 +17,7 @@ from starlette.responses import Response
 from spanhouse_query.http_api.admission import READING, Audience, Permission
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.operations import Operations
-from spanhouse_query.http_api.parameters import NoParameters
+from spanhouse_query.http_api.parameters import ENVIRONMENT_PARAMETER, NoParameters
 from spanhouse_query.http_api.problems import BODY, MEDIA_TYPE, ProblemDetails
 from spanhouse_query.http_api.tags import TAGS, find_tag
 
@@ -28,6 +28,13 @@ _TENANT = {
     "required": False,
     "description": "Tenant whose data is queried. The default of a client with roles for one tenant is that tenant.",
     "schema": {"type": "string", "pattern": TENANT_PATTERN, "default": DEFAULT_TENANT},
+}
+_ENVIRONMENT = {
+    "name": ENVIRONMENT_PARAMETER,
+    "in": "query",
+    "required": False,
+    "description": "Leave out what belongs to other environments. Default: all.",
+    "schema": {"type": "string"},
 }
 _ERRORS = {
     400: "A parameter is unknown or invalid.",
@@ -140,7 +147,7 @@ def _operation(endpoint: Endpoint, response_schema: Any, *, is_open: bool) -> di
         "tags": [find_tag(endpoint.route)],
         "summary": endpoint.summary,
         "operationId": endpoint.name,
-        "parameters": [*_parameters(endpoint), _TENANT],
+        "parameters": [*_parameters(endpoint), *([_ENVIRONMENT] if endpoint.has_environments else []), _TENANT],
         "responses": responses,
         **_security(endpoint.permission, is_open=is_open),
     }

@@ -1,7 +1,7 @@
 """Types of request parameters, which define how parameters are parsed and how the OpenAPI document describes them."""
 
 import re
-from typing import Annotated, Any, ClassVar
+from typing import Annotated, Any, ClassVar, Self
 
 from pydantic import (
     BaseModel,
@@ -27,6 +27,7 @@ from spanhouse_query.store_access.time_range import (
 )
 from spanhouse_query.trace_ids import parse_trace_id, shorten_trace_id, strip_quotes
 
+ENVIRONMENT_PARAMETER = "environment"
 DEFAULT_POINTS = 120
 MAX_POINTS = 11_000
 _OTHER_FORMS = "UUIDs, X-Ray ids, headers such as traceparent, base64 and decimal ids work too"
@@ -87,6 +88,16 @@ class Parameters(BaseModel):
     unsupported: ClassVar[tuple[str, ...]] = ()
     """Parameters of another product's API that would change its answer. They cause a warning, unless they are false."""
     _warnings: list[str] = PrivateAttr(default_factory=list)
+    _environment: str | None = PrivateAttr(None)
+
+    def select_environment(self, name: str | None) -> Self:
+        self._environment = name or None
+        return self
+
+    @property
+    def environment(self) -> str | None:
+        """Each GET request takes it. Handlers need not use it, because `Endpoint` gives it to their reader."""
+        return self._environment
 
     @property
     def warnings(self) -> list[str]:
@@ -127,11 +138,6 @@ class TraceSpansParameters(Parameters):
     @property
     def only_traces(self) -> tuple[str, ...]:
         return (self.trace_id[: len(self.trace_id) // 2 * 2],)
-
-
-EnvironmentParameter = Annotated[
-    str | None, Field(description="Only this deployment.environment.name or deployment.environment. Default: all.")
-]
 
 
 class NoParameters(Parameters):

@@ -28,6 +28,7 @@ class TenantQueries:
     config: QueryConfig = field(default_factory=QueryConfig)
     cache: QueryCache = field(default_factory=QueryCache)
     pool: QueryPool | None = None
+    environment: str | None = None
 
     @contextmanager
     def context(self, now: int, *, seconds: float | None = None) -> Iterator[RequestContext]:
@@ -43,4 +44,4 @@ class TenantQueries:
         retention = self.config.retention
         reader = Reader(self.store, self.tenant, now_ns, retention=retention, pool=self.pool, cache=self.cache)
         with limit_computation(self.tenant, seconds or self.store.queries.limits.seconds):
-            yield RequestContext(reader, self.config, admission)
+            yield RequestContext(reader.in_environment(self.environment), self.config, admission)

@@ -9,7 +9,8 @@ from spanhouse_storage.semantics.span_columns import IS_ERROR, START_NS
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.important_traces.marks import Reason, find_end, read_marks
-from spanhouse_query.store_access.reader import Meta
+from spanhouse_query.store_access.ownership import in_environment
+from spanhouse_query.store_access.reader import ALL_ENVIRONMENTS, Meta
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, range_parameters
 from spanhouse_query.traces.copies import END_NS, OF_TRACES
 from spanhouse_query.traces.extent import bind_trace_ids
@@ -22,8 +23,7 @@ GROUP BY trace_id
 ORDER BY min(ts) DESC, id
 LIMIT {{limit:UInt32}}
 """
-_OF_SERVICE = f"""
-    AND trace_id IN (SELECT trace_id FROM important_spans WHERE {SPANS_IN_RANGE} AND service = {{service:String}})"""
+_HAS_SPAN = f"AND trace_id IN (SELECT trace_id FROM important_spans WHERE {SPANS_IN_RANGE} AND %s)"
 _SUMMARIES_SQL = f"""
 SELECT
     lower(hex(trace_id)) AS id,
@@ -31,7 +31,7 @@ SELECT
     min({START_NS}) AS start, max({END_NS}) - start AS duration_ns,
     uniqExact(span_id, kind) AS spans, uniqExactIf(span_id, kind, {IS_ERROR}) AS errors
 FROM important_spans
-WHERE {OF_TRACES}
+WHERE {OF_TRACES} {ALL_ENVIRONMENTS}
 GROUP BY trace_id
 ORDER BY start DESC, id
 """
@@ -68,8 +68,9 @@ async def important_traces(context: RequestContext, parameters: ImportantTracesP
     reader, retention = context.reader, context.settings.retention
     if not (retention.keeps_pins and parameters.reason == "pinned"):
         reader.note_expiry("important", parameters.range.start)
+    is_selected = f"{{service:String}} IN ('', service) AND {in_environment(reader)}"
     rows = await reader.rows(
-        _IDS_SQL % (_OF_SERVICE if parameters.service else ""),
+        _IDS_SQL % (_HAS_SPAN % is_selected if parameters.service or reader.environment else ""),
         range_parameters(parameters.range),
         reasons=[parameters.reason] if parameters.reason else list(literals(Reason)),
         service=parameters.service or "",

@@ -1,6 +1,5 @@
 """Services, their releases and health, and the calls and queues between them."""
 
-from spanhouse_query.http_api.parameters import EnvironmentParameter
 from spanhouse_query.queues.answer import State
 from spanhouse_query.queues.queues import read_queues
 from spanhouse_query.service_map.answer import Edge, NodeType, Place
@@ -21,7 +20,7 @@ from spanhouse_query.services.percentiles import Latency
 from spanhouse_query.services.releases import ReleasesParameters, has_versions, read_releases, releases
 from spanhouse_query.services.requests import select_requests
 from spanhouse_query.services.services import Service, ServicesParameters, services
-from spanhouse_query.store_access.ownership import ENVIRONMENT_SQL, IN_ENVIRONMENT, Ownership, read_recent_ownership
+from spanhouse_query.store_access.ownership import ENVIRONMENT_SQL, Ownership, in_environment, read_recent_ownership
 from spanhouse_query.store_access.recount import read_recount_time
 from spanhouse_query.store_access.roles import Roles, read_roles
 from spanhouse_query.thresholds import (

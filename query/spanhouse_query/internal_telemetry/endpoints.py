@@ -252,5 +252,12 @@ ENDPOINTS = [
         Audience.OPERATORS,
         media_types={"text/plain": {"type": "string"}, "application/openmetrics-text": {"type": "string"}},
     ),
-    Endpoint("GET /status", status, "Status of the collector, the store and alerting", Action.READ, signals=()),
+    Endpoint(
+        "GET /status",
+        status,
+        "Status of the collector, the store and alerting",
+        Action.READ,
+        signals=(),
+        has_environments=False,
+    ),
 ]

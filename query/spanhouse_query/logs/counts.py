@@ -73,7 +73,9 @@ async def log_counts(context: RequestContext, parameters: CountsParameters) -> C
     bind = Bindings()
     time_range, step = align_to_step(parameters.range, parameters.step)
     where = await select_logs(context.reader, time_range, parameters)
-    reads_minutes = step % MINUTE_NS == 0 and name in _COUNTED_FIELDS and _is_counted(parameters)
+    reads_minutes = (
+        step % MINUTE_NS == 0 and name in _COUNTED_FIELDS and not context.reader.environment and _is_counted(parameters)
+    )
     group = first_value_of((name, *fallbacks_of(parameters.group_by, name, LOG)), bind, LOG)
     sql = counts_sql(where.sql, group, reads_minutes=reads_minutes)
     rows = await context.reader.rows(sql, where.parameters | bind.parameters, step=step, limit=parameters.limit + 2)
@@ -103,7 +105,7 @@ def _is_counted(parameters: SelectionParameters) -> bool:
     """Return whether the counts by minute have all that a selection needs."""
     node = parse_search(parameters.q, LOG) if parameters.q and parameters.q.strip() else ast.Everything()
     has_text = any(isinstance(leaf, ast.Contains) for leaf in ast.leaves(node))
-    needs_records = parameters.traces or parameters.environment or has_text
+    needs_records = parameters.traces or has_text
     return not needs_records and _COUNTED_FIELDS.issuperset(ast.names_in(node))
 
 

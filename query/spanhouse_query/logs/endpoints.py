@@ -25,7 +25,12 @@ ENDPOINTS = [
         error_statuses=(404,),
     ),
     _read_records("GET /logs/tail", tail_logs, "Log records that were stored since the previous request"),
-    _read_records("GET /logs/{id}/context", log_context, "The log records before and after one, from the same source"),
+    _read_records(
+        "GET /logs/{id}/context",
+        log_context,
+        "The log records before and after one, from the same source",
+        has_environments=False,
+    ),
     _read_records(
         "GET /traces/{trace_id}/logs",
         trace_logs,

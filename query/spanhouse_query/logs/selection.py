@@ -11,7 +11,7 @@ from spanhouse_query.filters.log_filter import build_log_filter
 from spanhouse_query.filters.search import Search
 from spanhouse_query.filters.trace_grammar import read_traces
 from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import EnvironmentParameter, Parameters, RangeParameters
+from spanhouse_query.http_api.parameters import Parameters, RangeParameters
 from spanhouse_query.store_access.expiry import DataKind
 from spanhouse_query.store_access.reader import Meta, Reader
 from spanhouse_query.store_access.time_range import TimeRange
@@ -25,7 +25,6 @@ FILTER_DESCRIPTION = (
 
 class FilterParameters(Parameters):
     service: str | None = Field(None, description="Service of the record.")
-    environment: EnvironmentParameter = None
     q: str | None = Field(None, description=FILTER_DESCRIPTION)
     traces: str | None = Field(
         None, description="Only records of traces that match this filter on spans, such as duration > 2s."
@@ -33,7 +32,7 @@ class FilterParameters(Parameters):
 
     @property
     def selection(self) -> dict[str, Any]:
-        return self.model_dump(include=set(FilterParameters.model_fields))
+        return self.model_dump(include=set(FilterParameters.model_fields)) | {"environment": self.environment}
 
     @property
     def more_signals(self) -> tuple[str, ...]:
@@ -48,7 +47,9 @@ async def select_logs(
     reader: Reader, time_range: TimeRange, parameters: FilterParameters, *, uses_index: bool = True
 ) -> Condition:
     """Call `build_log_filter` with the parameters of a request."""
-    return await build_log_filter(reader, time_range, **parameters.selection, uses_index=uses_index)
+    return await build_log_filter(
+        reader, time_range, service=parameters.service, q=parameters.q, traces=parameters.traces, uses_index=uses_index
+    )
 
 
 async def explain_selection(reader: Reader, parameters: SelectionParameters, *, is_empty: bool) -> None:

@@ -22,7 +22,7 @@ from spanhouse_query.http_api.cursor import checked_number, decode_cursor, encod
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.logs.records import LogRecord, RecordLimit, StoredLog, describe_records, read_records
 from spanhouse_query.logs.selection import FilterParameters, log_meta, select_logs
-from spanhouse_query.store_access.reader import Meta, Reader
+from spanhouse_query.store_access.reader import ALL_ENVIRONMENTS, Meta, Reader
 from spanhouse_query.store_access.time_range import TimeRange
 
 _OVERLAP_MS = 10_000
@@ -50,7 +50,7 @@ _IN_BATCHES = f"""arrived BETWEEN fromUnixTimestamp64Nano({{first_segment:Int64}
 _SIZES_SQL = f"""
 SELECT {_BATCH % "ts"} AS batch, count() AS size, countIf(%s) AS matches
 FROM logs
-WHERE {LOGS_IN_RANGE} AND {_IN_BATCHES}
+WHERE {LOGS_IN_RANGE} AND {_IN_BATCHES} {ALL_ENVIRONMENTS}
 GROUP BY batch
 """
 

@@ -7,7 +7,7 @@ from spanhouse_runtime.units import DAY_NS
 
 from spanhouse_query.http_api.answers import Answer, Limit
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
-from spanhouse_query.http_api.parameters import EnvironmentParameter, RangeParameters
+from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.pods.events import WarningEvent, read_warnings
 from spanhouse_query.pods.pods import Pod, State, read_pods
 from spanhouse_query.store_access.reader import Meta, RangeAnswer, format_range
@@ -16,7 +16,6 @@ from spanhouse_query.store_access.time_range import TimeRange
 
 class PodsParameters(RangeParameters):
     service: str = Field(description="Name of the service.")
-    environment: EnvironmentParameter = None
     limit: Limit = 1000
 
 
@@ -35,8 +34,8 @@ async def list_pods(context: RequestContext, parameters: PodsParameters) -> Pods
     time_range = TimeRange(max(parameters.range.start, parameters.range.end - DAY_NS), parameters.range.end)
     reader.note_expiry("points", time_range.start)
     reader.note_expiry("logs", time_range.start)
-    pods = await read_pods(reader, time_range, parameters.service, parameters.environment)
-    events = await read_warnings(reader, time_range, parameters.service, parameters.environment, pods, limit + 1)
+    pods = await read_pods(reader, time_range, parameters.service)
+    events = await read_warnings(reader, time_range, parameters.service, pods, limit + 1)
     return PodsAnswer(
         pods=sorted(pods, key=_rank)[:limit],
         events=events[:limit],

@@ -8,7 +8,6 @@ from spanhouse_storage.semantics.service_names import UNKNOWN_SERVICE
 from spanhouse_query.filters.log_filter import LOGS_IN_RANGE
 from spanhouse_query.http_api.answers import Answer, Time
 from spanhouse_query.pods.pods import Pod
-from spanhouse_query.store_access.ownership import ENVIRONMENT_SQL
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import SENDERS_OF_RANGE, TimeRange, range_parameters
 
@@ -21,7 +20,6 @@ _SENDERS = f"""(
         attributes['k8s.object.kind'] AS sender_kind, attributes['k8s.object.name'] AS sender_name
     FROM log_resources
     WHERE {SENDERS_OF_RANGE} AND namespace != '' AND attributes['k8s.container.name'] = ''
-        AND ({{environment:String}} = '' OR {ENVIRONMENT_SQL} IN ('', {{environment:String}}))
         AND (owner IN ({{service:String}}, '{UNKNOWN_SERVICE}') OR concat(namespace, '/', sender_name) IN {_PODS})
 )"""
 # This costs a tenth of the search for warnings, which is expensive to plan.
@@ -65,7 +63,7 @@ class WarningEvent(Answer):
 
 
 async def read_warnings(
-    reader: Reader, time_range: TimeRange, service: str, environment: str | None, pods: Sequence[Pod], limit: int
+    reader: Reader, time_range: TimeRange, service: str, pods: Sequence[Pod], limit: int
 ) -> list[WarningEvent]:
     """Return the latest warnings about a service or its pods."""
     if not await reader.rows(_HAS_KUBERNETES_SQL, range_parameters(time_range)):
@@ -74,7 +72,6 @@ async def read_warnings(
         _WARNINGS_SQL,
         range_parameters(time_range),
         service=service,
-        environment=environment or "",
         pods=[f"{pod.namespace}/{pod.name}" for pod in pods],
         limit=limit,
     )

@@ -124,11 +124,13 @@ class _Reading(NamedTuple):
     resource: _Resource
 
 
-async def read_pods(reader: Reader, time_range: TimeRange, service: str, environment: str | None) -> list[Pod]:
+async def read_pods(reader: Reader, time_range: TimeRange, service: str) -> list[Pod]:
     """Return the pods that have metrics in a time range. One that names no environment may belong to any."""
     since = {"from": time_range.start // HOUR_NS * HOUR_NS}
-    rows = await reader.cached_rows(["resources", "service_claims"], _RESOURCES_SQL, service=service, **since)
-    rows = [pod for row in rows for pod in _split_by_uid(row) if _may_belong_to(environment, pod)]
+    rows = await reader.unfiltered.cached_rows(
+        ["resources", "service_claims"], _RESOURCES_SQL, service=service, **since
+    )
+    rows = [pod for row in rows for pod in _split_by_uid(row) if reader.shows(_list_environments(pod))]
     ids = sorted({resource.id for row in rows for resource in row["resources"]})
     series = await _read_series(reader, time_range, _METRICS, ids)
     end = min(time_range.end, reader.now) // MILLISECOND_NS
@@ -164,9 +166,8 @@ def _split_by_uid(row: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
         yield {**row, "uid": uid, "resources": [resource for resource in resources if resource.uid in (uid, "")]}
 
 
-def _may_belong_to(environment: str | None, row: Mapping[str, Any]) -> bool:
-    environments = {resource.environment for resource in row["resources"]} - {""}
-    return not environment or not environments or environment in environments
+def _list_environments(row: Mapping[str, Any]) -> set[str]:
+    return {resource.environment for resource in row["resources"]}
 
 
 def _describe_pods(

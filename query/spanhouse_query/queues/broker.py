@@ -5,7 +5,6 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 import numpy as np
-from spanhouse_storage.semantics.conventions import ENVIRONMENT
 
 from spanhouse_query.filters.formatting import format_value
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -107,11 +106,6 @@ def _list_candidates(queue: str) -> list[BrokerQueue]:
 async def _evaluate(context: RequestContext, metric: QueriedMetric, timeline: Timeline, queue: str | None) -> Matrix:
     source, steps = _SOURCES[metric.name], window_ends(timeline.window, timeline.step)
     reader, q = context.reader, source.condition
-    if context.environment:
-        # A broker whose metrics name no environment may serve any.
-        value = format_value(context.environment, "string")
-        conditions = (f"(not {key} exists or {key} = {value})" for key in ENVIRONMENT)
-        q += f" and {' and '.join(conditions)}"
     if queue is not None:
         names = ", ".join(format_value(key.name, "string") for key in _list_candidates(queue))
         q += f" and {source.queue} in ({names})"

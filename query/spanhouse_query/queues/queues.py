@@ -23,13 +23,12 @@ _PROBLEMS: tuple[State, ...] = ("stalled", "behind", "growing")
 async def list_queues(context: RequestContext, parameters: PeerListParameters) -> QueuesAnswer:
     """Return the queues with messages or metrics in the range, which is extended to whole minutes."""
     window = align_window(parameters.range, context.reader.now, context.settings.retention)
-    edges, queues = await read_queues(parameters.narrow(context), window)
+    edges, queues = await read_queues(context, window)
     return QueuesAnswer(queues=sorted(queues, key=_severity), meta=await build_meta(context, edges))
 
 
 async def get_queue(context: RequestContext, parameters: PeerParameters) -> QueueAnswer:
     """Return the messages, wait times and backlog of a queue over time. The range is extended to whole steps."""
-    context = parameters.narrow(context)
     name, timeline = parameters.name, Timeline.of(context, parameters.range, parameters.step)
     window = align_window(parameters.range, context.reader.now, context.settings.retention)
     edges, queues = await read_queues(context, window, name)

@@ -8,8 +8,9 @@ from spanhouse_query.filters.related_spans import has_relative
 from spanhouse_query.filters.span_filter import MAX_DURATION, SpanFilter, has_sampled_spans, keep_on_shards
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.service_map.node_names import check_name
-from spanhouse_query.service_map.scope import SidecarParameters, in_environment, list_sidecars, read_workloads
+from spanhouse_query.service_map.scope import SidecarParameters, list_sidecars, read_workloads
 from spanhouse_query.services.percentiles import STANDARD_QUANTILES, Latency, build_latency, exact_percentiles_sql
+from spanhouse_query.store_access.ownership import in_environment
 from spanhouse_query.store_access.reader import Meta
 from spanhouse_query.store_access.request_definition import RequestDefinition
 from spanhouse_query.store_access.roles import read_roles
@@ -92,11 +93,12 @@ async def edge_operations(context: RequestContext, parameters: EdgeOperationsPar
         "server": parameters.server,
         "sidecars": [name for name in sidecars if name != parameters.server],
         "clients": [client or "", *list_sidecars(workloads, client or "")],
-        "environment": context.environment or "",
     }
     for spans, origin in _list_conditions(_FROM_USERS if client is None else _FROM_CLIENT, bool(sidecars)):
         is_weighted = await has_sampled_spans(reader, SpanFilter(spans, values))
-        where = await keep_on_shards(reader, SpanFilter(f"{spans} AND {in_environment(context)} AND {origin}", values))
+        where = await keep_on_shards(
+            reader, SpanFilter(f"{spans} AND {in_environment(context.reader)} AND {origin}", values)
+        )
         sql = edge_operations_sql(where, definition, is_weighted=is_weighted)
         if rows := await reader.rows(sql, {**values, **definition.parameters}, limit=limit + 1):
             break

@@ -133,7 +133,7 @@ async def _check_ends(
     context: RequestContext, parameters: EdgeParameters, window: TimeRange, node_names: NodeNames
 ) -> None:
     """Raise Problem (404) if client or server is neither on the service map of the time range nor a service."""
-    map_edges = await read_edges(replace(context, environment=None), window, EdgeQuery(("stored",)))
+    map_edges = await read_edges(context.unfiltered, window, EdgeQuery(("stored",)))
     table = show_peers(map_edges.table[map_edges.table.has_client], node_names)
     workloads = await read_workloads(context, window)
     for name in (parameters.client, parameters.server):

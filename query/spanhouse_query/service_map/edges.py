@@ -22,7 +22,7 @@ from spanhouse_query.service_map.peer_services import assign_peers
 from spanhouse_query.service_map.rollup import PROGRESS_SQL, EdgeQuery, read_rollup
 from spanhouse_query.service_map.scope import join_sidecars, read_workloads, select_rows
 from spanhouse_query.store_access.inexact_calls import InexactCalls
-from spanhouse_query.store_access.reader import Sampling, summarize_sampling
+from spanhouse_query.store_access.reader import ALL_ENVIRONMENTS, Sampling, summarize_sampling
 from spanhouse_query.store_access.tiers import TierName, TierPredicate, align_to_tiers, tier_names
 from spanhouse_query.store_access.time_range import TimeRange
 
@@ -158,8 +158,10 @@ async def read_edges(
     # This comes first, so that `read_rollup` misses no version of a minute, hour or day.
     live_range, rolled_up = await read_progress(context, window)
     live_start = live_range.start if live_range else window.end
-    counts = await SpanCounts.read(context, live_range) if live_range else None
-    is_needless = only_messages and live_range is not None and not await may_have_messages(context, live_range)
+    counts = await SpanCounts.read(context.unfiltered, live_range) if live_range else None
+    is_needless = (
+        only_messages and live_range is not None and not await may_have_messages(context.unfiltered, live_range)
+    )
     (tables, ranges), live_edges = await run_both(
         read_rollup(
             context, TimeRange(window.start, live_start), query, can_use, use_cache=use_cache, last_step=rolled_up
@@ -198,7 +200,9 @@ async def assign_nodes(context: RequestContext, edges: MapEdges, services: Colle
 async def read_live_addresses(context: RequestContext, window: TimeRange) -> frozenset[ServiceAddress]:
     """Return the services that answered at addresses in those minutes of a time range that have no rollup yet."""
     live, _ = await read_progress(context, window)
-    live_edges = await _match_live(context, await SpanCounts.read(context, live) if live else None, is_required=False)
+    live_edges = await _match_live(
+        context, await SpanCounts.read(context.unfiltered, live) if live else None, is_required=False
+    )
     return live_edges.addresses if live_edges else frozenset()
 
 
@@ -214,6 +218,7 @@ async def read_progress(context: RequestContext, window: TimeRange) -> tuple[Tim
 
 async def _match_live(context: RequestContext, counts: SpanCounts | None, *, is_required: bool) -> MatchedEdges | None:
     """Match the calls of the last minutes. Unless they are required, return None if they exceed a limit."""
+    context = context.unfiltered
     if counts is None:
         return MatchedEdges([], 0)
     if is_required:
@@ -235,6 +240,7 @@ def matching(
     """
 
     async def read(sql: str, values: Mapping[str, Any]) -> bytes:
+        sql = f"{sql} {ALL_ENVIRONMENTS}"  # a call can cross environments
         return await context.reader.raw(sql, output="Native", settings=READ_SETTINGS, **values)
 
     now = context.reader.now

@@ -15,7 +15,7 @@ from spanhouse_query.service_map.edges import align_window, read_edges
 from spanhouse_query.service_map.entrances import MEASURES, Entrances, Work
 from spanhouse_query.service_map.node_names import resolve_nodes
 from spanhouse_query.service_map.rollup import EdgeQuery
-from spanhouse_query.service_map.scope import EnvironmentParameters, join_sidecars, read_workloads
+from spanhouse_query.service_map.scope import join_sidecars, read_workloads
 from spanhouse_query.services.listing import Listing
 from spanhouse_query.services.minutes import ServiceMinutes
 from spanhouse_query.services.rollups import RED_TABLES
@@ -38,7 +38,7 @@ GROUP BY name
 """
 
 
-class IncomingParameters(SparklineParameters, EnvironmentParameters, ApdexParameters):
+class IncomingParameters(SparklineParameters, ApdexParameters):
     """Parameters of the requests that enter the system."""
 
 
@@ -83,8 +83,7 @@ class _Period(NamedTuple):
 
 
 async def incoming_requests(context: RequestContext, parameters: IncomingParameters) -> IncomingAnswer:
-    context = parameters.narrow(context)
-    list_services = partial(Listing, context, all_services(), environment=context.environment)
+    list_services = partial(Listing, context, all_services())
     listing = list_services(parameters.range)
     current = await _read_period(context, listing)
     helpers = current.entrances.find_helpers() if current else []

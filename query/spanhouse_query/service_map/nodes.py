@@ -134,9 +134,7 @@ async def read_services(
 
 
 async def read_view(context: RequestContext, window: TimeRange) -> RequestView:
-    return await RequestView.read(
-        context, window, environment=context.environment, shows_sidecars=context.shows_sidecars
-    )
+    return await RequestView.read(context, window, shows_sidecars=context.shows_sidecars)
 
 
 async def read_requests(context: RequestContext, window: TimeRange, settled: SettledSpans | None = None) -> EdgeTable:

@@ -12,17 +12,16 @@ from spanhouse_calls.sketches import Sketches
 from spanhouse_runtime.units import SECOND_NS
 
 from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import DEFAULT_POINTS, Duration, align_to_step
+from spanhouse_query.http_api.parameters import DEFAULT_POINTS, Duration, RangeParameters, align_to_step
 from spanhouse_query.service_map.edges import MapEdges, align_window
 from spanhouse_query.service_map.late_spans import count_late_spans
-from spanhouse_query.service_map.scope import EnvironmentParameters
 from spanhouse_query.services.rates import Rate, compute_rate
 from spanhouse_query.store_access.reader import Meta
 from spanhouse_query.store_access.tiers import finest_tier
 from spanhouse_query.store_access.time_range import TimeRange
 
 
-class PeerListParameters(EnvironmentParameters):
+class PeerListParameters(RangeParameters):
     """Parameters of all databases or queues."""
 
 

@@ -207,7 +207,7 @@ async def read_rollup(
     Their rows must pass `select_rows`. can_use: returns whether an hour or day may be read instead of its minutes.
     last_step: time of the last step of the rollup, if it was read. A server reuses the versions until the next one.
     """
-    if context.environment:
+    if context.reader.environment:
         query = replace(query, by_environment=True)
     current_units = await _read_units(context, window, last_step)
     is_current = _current_predicate(current_units)

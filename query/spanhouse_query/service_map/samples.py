@@ -65,7 +65,7 @@ def _list_samples(table: EdgeTable, side: str) -> list[Sample]:
 async def read_usual_samples(context: RequestContext, window: TimeRange) -> MapSamples:
     """Return the samples of the `usual_period` of a time range, from rollups. They are cached for up to a minute."""
     period = align_window(usual_period(context, window), context.reader.now, context.settings.retention)
-    name = "map rollups", context.environment, context.shows_sidecars
+    name = "map rollups", context.shows_sidecars
     return await SampleSource(context, name, partial(_read, context)).read_past(period)
 
 

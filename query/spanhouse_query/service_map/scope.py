@@ -12,33 +12,21 @@ from spanhouse_runtime.units import DAY_NS
 from spanhouse_storage.columns import Names
 
 from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import EnvironmentParameter, RangeParameters
+from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.services.requests import SidecarsParameter
-from spanhouse_query.store_access.ownership import IN_ENVIRONMENT, read_ownership
+from spanhouse_query.store_access.ownership import read_ownership
 from spanhouse_query.store_access.roles import read_roles
 from spanhouse_query.store_access.time_range import TimeRange
 
 
-class EnvironmentParameters(RangeParameters):
-    environment: EnvironmentParameter = None
-
-    def narrow(self, context: RequestContext) -> RequestContext:
-        return replace(context, environment=self.environment or None)
-
-
-class SidecarParameters(EnvironmentParameters):
+class SidecarParameters(RangeParameters):
     sidecars: SidecarsParameter = "false"
 
     async def scope(self, context: RequestContext, *nodes: str | None) -> RequestContext:
         """Return the context with these parameters. nodes: names in other ones. That of a sidecar shows sidecars."""
         workloads = await read_workloads(context, self.range) if any(nodes) else {}
         names_sidecar = any(workloads.get(name, name) != name for name in nodes if name)
-        return replace(self.narrow(context), shows_sidecars=self.sidecars == "true" or names_sidecar)
-
-
-def in_environment(context: RequestContext) -> str:
-    """Return an SQL condition for the spans of the request's environment. It needs the parameter `environment`."""
-    return IN_ENVIRONMENT if context.environment else "true"
+        return replace(context, shows_sidecars=self.sidecars == "true" or names_sidecar)
 
 
 async def read_workloads(context: RequestContext, window: TimeRange) -> Mapping[str, str]:
@@ -69,12 +57,14 @@ async def select_rows(
         edges = edges[edges.view != DATABASE_VIEW]
     edges = edges[edges.view != (WORKLOAD_VIEW if context.shows_sidecars else SIDECAR_VIEW)]
     left_out = 0
-    if (context.environment or by_environment) and not edges.environment.all():
+    if (context.reader.environment or by_environment) and not edges.environment.all():
         environments = await _read_environments(context, window)
         if any(map(any, environments.values())):
-            edges, left_out = await to_thread.run_sync(_infer_environments, edges, environments, context.environment)
-    if context.environment:
-        is_selected = np.array([name == context.environment for name in edges.environments], bool)
+            edges, left_out = await to_thread.run_sync(
+                _infer_environments, edges, environments, context.reader.environment
+            )
+    if context.reader.environment:
+        is_selected = np.array([name == context.reader.environment for name in edges.environments], bool)
         edges = edges[is_selected[edges.environment]]
     return edges, left_out
 
@@ -82,7 +72,7 @@ async def select_rows(
 async def _read_environments(context: RequestContext, window: TimeRange) -> dict[str, list[str]]:
     """Return the environments of each service. A sidecar that names none has those of its application."""
     since = max(0, window.start // DAY_NS - 1) * DAY_NS
-    owners = await read_ownership(context.reader, since, may_be_old=context.is_repeated)
+    owners = await read_ownership(context.reader.unfiltered, since, may_be_old=context.is_repeated)
     environments = {name: list(owner.environments) for name, owner in owners.items()}
     for sidecar, workload in (await read_workloads(replace(context, shows_sidecars=False), window)).items():
         for names in (environments.get(sidecar, []), environments.get(workload, [])):

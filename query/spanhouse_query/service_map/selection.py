@@ -51,7 +51,7 @@ from spanhouse_query.services.requests import RequestView
 from spanhouse_query.store_access.check_spans import AGENT_SERVICE, IS_NO_CHECK
 from spanhouse_query.store_access.inexact_calls import InexactCalls
 from spanhouse_query.store_access.ownership import IN_ENVIRONMENT
-from spanhouse_query.store_access.reader import Reader
+from spanhouse_query.store_access.reader import ALL_ENVIRONMENTS, Reader
 from spanhouse_query.store_access.tiers import TierName
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
 
@@ -64,7 +64,7 @@ _GROUPS = f"""
     SELECT id, if(any(attributes)[{{key:String}}] = '', '{NO_VALUE}', any(attributes)[{{key:String}}]) AS value,
         any(r.service) AS service, any({ENVIRONMENT_SQL}) AS environment,
         toUnixTimestamp64Milli(min(first_seen)) AS first_ms, toUnixTimestamp64Milli(max(last_seen)) AS last_ms
-    FROM resources AS r WHERE tenant = {{tenant:String}} GROUP BY id"""
+    FROM resources AS r WHERE tenant = {{tenant:String}} GROUP BY id {ALL_ENVIRONMENTS}"""
 _KEYS_SQL = "SELECT groupUniqArrayArray(mapKeys(attributes)) AS keys FROM resources WHERE tenant = {tenant:String}"
 
 
@@ -153,7 +153,7 @@ async def _match_edges(
     tiers: list[TierName] = ["raw"] if gaps else []
     if groups and rolled.minutes:
         stored = await rolled.read_edges(context, selection.query)
-        tables.append(await to_thread.run_sync(groups.rename_edges, stored, context.environment))
+        tables.append(await to_thread.run_sync(groups.rename_edges, stored, context.reader.environment))
         tiers.append("minute")
     rename = groups.rename if groups else None
     periods = _divide([minutes_of(gap) for gap in gaps], pieces)

@@ -124,7 +124,7 @@ async def _read_map_fields(context: RequestContext, parameters: ServiceMapParame
     center = await _find_center(context, window, [node.place for node in nodes], parameters)
     nodes, calls = await to_thread.run_sync(_select_visible, nodes, map_edges.table.calls, center, parameters)
     if not nodes:
-        await explain_unknown_names(context.reader, window.start, environment=context.environment, team=parameters.team)
+        await explain_unknown_names(context.reader, window.start, team=parameters.team)
     meta = await context.reader.meta(
         **map_edges.meta,
         kept_from=context.spans_missing_before(window.start) if selection else None,

@@ -92,5 +92,5 @@ async def judge_map(context: RequestContext, map_edges: MapEdges) -> dict[Place 
         return await measure(await read_map_edges(context, period, None))
 
     usual = await read_usual_samples(context, map_edges.window)
-    source = SampleSource(context, ("map", context.environment, context.shows_sidecars), read)
+    source = SampleSource(context, ("map", context.shows_sidecars), read)
     return await read_judgements(source, map_edges.window, await measure(map_edges), usual)

@@ -5,7 +5,6 @@ from typing import Literal
 
 from pydantic import BaseModel, Field
 from spanhouse_runtime.units import HOUR_NS
-from spanhouse_storage.semantics.span_columns import ENVIRONMENT_SQL
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.service_map.answer import Edge
@@ -19,7 +18,6 @@ _BOUNDS = ", ".join(
     f"fromUnixTimestamp64Nano({{{name}:Int64}}, 'UTC') AS {name}"
     for name in ("before_from", "before_to", "after_from", "after_to")
 )
-_IN_ENVIRONMENT = f"{{environment:String}} IN ('', {ENVIRONMENT_SQL})"
 _VERSIONS = "any(attributes)['service.version'] AS version"
 SENT_SQL = f"""
 WITH {_BOUNDS}
@@ -36,7 +34,7 @@ FROM
 ) AS sent
 INNER JOIN
 (
-    SELECT id, {_VERSIONS} FROM resources WHERE tenant = {{tenant:String}} AND {_IN_ENVIRONMENT}
+    SELECT id, {_VERSIONS} FROM resources WHERE tenant = {{tenant:String}}
     GROUP BY id HAVING version != ''
 ) AS known ON sent.resource_id = known.id
 GROUP BY service
@@ -51,7 +49,7 @@ FROM
 (
     SELECT any(r.service) AS service, {_VERSIONS}, min(first_seen) AS first, max(last_seen) AS last
     FROM resources AS r
-    WHERE tenant = {{tenant:String}} AND {_IN_ENVIRONMENT}
+    WHERE tenant = {{tenant:String}}
     GROUP BY id
     HAVING version != '' AND min(only_metrics) = 0 AND service IN {{services:Array(String)}}
 )
@@ -90,6 +88,5 @@ async def read_versions(
         SENT_SQL if is_short and has_spans else ARRIVED_SQL,
         {"before_from": before.start, "before_to": before.end, "after_from": after.start, "after_to": after.end},
         services=sorted(services),
-        environment=context.environment or "",
     )
     return {row["service"]: row for row in rows}

@@ -22,7 +22,7 @@ ENDPOINTS = [
         "Operations of a service with requests, errors and latency",
         error_statuses=(),
     ),
-    _read("GET /environments", environments, "Environments and teams of the services"),
+    _read("GET /environments", environments, "Environments and teams of the services", has_environments=False),
     _read("GET /latency", latency, "Latency percentiles over time"),
     _read("GET /latency/heatmap", heatmap, "Latency heat map: numbers of spans by duration and time"),
     _read("GET /releases", releases, "Times at which services changed their version", signals=("traces", "metrics")),

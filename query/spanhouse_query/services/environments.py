@@ -9,7 +9,6 @@ from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.store_access.check_spans import AGENT_SERVICE
 from spanhouse_query.store_access.ownership import (
     ENVIRONMENT_SQL,
-    list_environments,
     list_teams,
     read_ownership_of_range,
 )
@@ -17,13 +16,17 @@ from spanhouse_query.store_access.reader import Meta, Reader
 from spanhouse_query.store_access.time_range import TimeRange
 
 _SILENCE = 5 * MINUTE_NS  # as for the state `silent` of a service
+_IS_ACTIVE = "tenant = {tenant:String} AND last_seen >= fromUnixTimestamp64Milli({since:Int64}, 'UTC')"
 _LAST_ARRIVALS_SQL = f"""
 SELECT {ENVIRONMENT_SQL} AS environment, toUnixTimestamp64Milli(max(last_seen)) AS last
 FROM resources
-WHERE tenant = {{tenant:String}} AND last_seen >= fromUnixTimestamp64Milli({{since:Int64}}, 'UTC')
-    AND service != '{AGENT_SERVICE}'
+WHERE {_IS_ACTIVE} AND service != '{AGENT_SERVICE}'
 GROUP BY environment ORDER BY environment
 """
+_NAMES_SQL = "\nUNION ALL\n".join(
+    f"SELECT DISTINCT {ENVIRONMENT_SQL} AS environment FROM {table} WHERE {_IS_ACTIVE} AND environment != ''"
+    for table in ("resources", "log_resources")
+)
 
 
 class SilentEnvironment(BaseModel):
@@ -34,7 +37,7 @@ class SilentEnvironment(BaseModel):
 
 
 class EnvironmentsAnswer(BaseModel):
-    """The environments and teams of the services that have sent data since the start of the range."""
+    """The environments and teams that have sent data since the start of the range."""
 
     environments: list[str] = Field(description="The values for the parameter `environment`, sorted.")
     teams: list[str] = Field(description="The values for the parameter `team`, sorted.")
@@ -48,7 +51,9 @@ async def environments(context: RequestContext, parameters: RangeParameters) -> 
     senders = await read_ownership_of_range(context.reader, parameters.range.start, may_be_old=context.is_repeated)
     services = (await context.reader.fetch_node_names()).services - {AGENT_SERVICE}
     owners = [owner for name, owner in senders.items() if name in services]
-    names = list_environments(owners)
+    since = max(0, parameters.range.start // HOUR_NS - 1) * HOUR_NS // MILLISECOND_NS  # rounded for the cache
+    rows = await context.reader.cached_rows(["resources", "log_resources"], _NAMES_SQL, since=since)
+    names = sorted({row["environment"] for row in rows})
     return EnvironmentsAnswer(
         environments=names,
         silent=await _find_silent(context.reader, parameters.range) if names else [],

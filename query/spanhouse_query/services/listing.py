@@ -69,7 +69,7 @@ class Listing:
     needs_steps: False allows coarser rollups, whose requests count for the step in which they begin.
     keeps_rows: whether a list of services keeps the rows that it has added up, for `rows_of`.
     skips_empty_start: whether to call `skip_empty_start` before anything is added up.
-    view_options: for the `RequestView`, such as the environment.
+    view_options: for the `RequestView`, such as whether it shows sidecars.
     """
 
     _view: RequestView

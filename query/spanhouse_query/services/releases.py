@@ -70,9 +70,6 @@ GROUP BY resource_id
 
 class ReleasesParameters(RangeParameters):
     services: list[str] = Field([], max_length=1000, description="Only these services. Repeat the parameter for each.")
-    environment: str | None = Field(
-        None, description="Only this deployment.environment.name or deployment.environment."
-    )
 
 
 class Release(BaseModel):
@@ -114,8 +111,7 @@ class VersionRun:
 async def releases(context: RequestContext, parameters: ReleasesParameters) -> ReleasesAnswer:
     time_range = parameters.range
     runs = await _read_runs(context.reader, time_range.start, parameters.services)
-    if parameters.environment:
-        runs = [run for run in runs if run.environment == parameters.environment]
+    runs = [run for run in runs if context.reader.environment in (None, run.environment)]
     versions: dict[str, list[str]] = {}
     for service, version in sorted({(run.service, run.version) for run in runs if run.end >= time_range.start}):
         versions.setdefault(service, []).append(version)

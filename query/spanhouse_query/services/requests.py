@@ -62,7 +62,8 @@ class RequestView(RequestDefinition):
 
     @classmethod
     async def read(cls, context: RequestContext, time_range: TimeRange, **options: Any) -> RequestView:
-        return cls(await read_roles(context.reader, time_range, may_be_old=context.is_repeated), **options)
+        roles = await read_roles(context.reader, time_range, may_be_old=context.is_repeated)
+        return cls(roles, environment=context.reader.environment, **options)
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, RequestView) and self._key == other._key
@@ -132,6 +133,7 @@ class RequestView(RequestDefinition):
 
 
 async def select_requests(reader: Reader, tier: Tier, time_range: TimeRange) -> RedSource:
-    """Return the rows of one rollup that have requests, for all services and environments."""
-    red = RequestView(await read_roles(reader, time_range)).of_rollups(build_red_source([TierRange(tier, time_range)]))
+    """Return the rows of one rollup that have requests, for all services."""
+    view = RequestView(await read_roles(reader, time_range), environment=reader.environment)
+    red = view.of_rollups(build_red_source([TierRange(tier, time_range)]))
     return replace(red, sql=f"SELECT * FROM ({red.sql}\n    ) WHERE entry")

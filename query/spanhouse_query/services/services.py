@@ -9,7 +9,7 @@ from spanhouse_runtime.concurrently import run_both
 
 from spanhouse_query.filters.span_filter import SpanKind
 from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import Duration, EnvironmentParameter, RangeParameters
+from spanhouse_query.http_api.parameters import Duration, RangeParameters
 from spanhouse_query.services.listing import Entry, Listing
 from spanhouse_query.services.marks import Mark, Observation
 from spanhouse_query.services.minutes import ServiceMinutes
@@ -37,7 +37,6 @@ _NO_REQUESTS = Totals(0, 0, 0, 0, 0, 0, 0, 0, [], build_latency((), 0, 0, SKETCH
 
 
 class ListParameters(RangeParameters):
-    environment: EnvironmentParameter = None
     sidecars: SidecarsParameter = "false"
     compare: Literal["true", "false"] = Field(
         "false",
@@ -46,7 +45,7 @@ class ListParameters(RangeParameters):
 
     @property
     def view_options(self) -> dict[str, Any]:
-        return {"environment": self.environment, "shows_sidecars": self.sidecars == "true"}
+        return {"shows_sidecars": self.sidecars == "true"}
 
     @property
     def reads_until(self) -> int:
@@ -172,7 +171,7 @@ async def services(context: RequestContext, parameters: ServicesParameters) -> S
     entries = [entry for entry in entries if entry.key.name != AGENT_SERVICE or parameters.checks == "true"]
     rows, total = await to_thread.run_sync(_describe_services, entries, listing, parameters, context.reader.now)
     if not rows:
-        await explain_unknown_names(context.reader, parameters.range.start, environment=parameters.environment)
+        await explain_unknown_names(context.reader, parameters.range.start)
     common = await _common_fields(context, listing, parameters, entries, listing.ownership.values())
     return ServicesAnswer(services=rows, total=total, **common)
 

@@ -11,7 +11,7 @@ from spanhouse_storage.semantics.span_columns import ID_PLACEHOLDER, OTHER_NAMES
 from spanhouse_query.filters.operation_names import compare_operation, counts_once
 from spanhouse_query.filters.span_filter import SpanFilter, SpanKind, build_span_filter
 from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import EnvironmentParameter, RangeParameters, align_to_step
+from spanhouse_query.http_api.parameters import RangeParameters, align_to_step
 from spanhouse_query.services.requests import RequestView, SidecarsParameter
 from spanhouse_query.services.rollups import select_red_source, summarize_red_sampling
 from spanhouse_query.store_access.check_spans import AGENT_SERVICE, IS_NO_CHECK, ChecksParameter
@@ -40,7 +40,6 @@ class SpanParameters(RangeParameters):
         None,
         description="entry: only requests. The default is entry, or all if operation, kind or q is set.",
     )
-    environment: EnvironmentParameter = None
     sidecars: SidecarsParameter = "false"
     checks: ChecksParameter = "false"
 
@@ -110,7 +109,7 @@ class SpanParameters(RangeParameters):
         return RequestView(
             roles,
             service=self.service or None,
-            environment=self.environment,
+            environment=context.reader.environment,
             shows_sidecars=self.sidecars == "true" or names_spans or any(map(roles.is_sidecar, self.services)),
             times_streams=not self.entries_only,
         )

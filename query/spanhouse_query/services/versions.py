@@ -12,7 +12,7 @@ from spanhouse_query.filters.span_filter import (
 )
 from spanhouse_query.filters.values import Bindings, value_of
 from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import EnvironmentParameter, RangeParameters
+from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.services.percentiles import STANDARD_QUANTILES, Latency, build_latency, exact_percentiles_sql
 from spanhouse_query.services.requests import RequestView
 from spanhouse_query.services.rollups import summarize_red_sampling
@@ -23,7 +23,6 @@ _DURATION = f"least(duration, {MAX_DURATION})"
 
 class VersionsParameters(RangeParameters):
     service: str = Field(description="Name of the service.")
-    environment: EnvironmentParameter = None
     limit: int = Field(100, ge=1, le=1000, description="Maximum number of versions. The newest are returned.")
 
 
@@ -68,9 +67,7 @@ LIMIT {{limit:UInt32}}
 
 
 async def versions(context: RequestContext, parameters: VersionsParameters) -> VersionsAnswer:
-    view = await RequestView.read(
-        context, parameters.range, service=parameters.service, environment=parameters.environment
-    )
+    view = await RequestView.read(context, parameters.range, service=parameters.service)
     where = view.of_spans(await build_span_filter(context.reader, parameters.range), only_requests=True)
     bindings = Bindings()
     is_sampled = await has_sampled_spans(context.reader, where)

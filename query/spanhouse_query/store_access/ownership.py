@@ -46,6 +46,11 @@ GROUP BY name
 """
 
 
+def in_environment(reader: Reader) -> str:
+    """Return an SQL condition that leaves out the spans without an environment, if the reader has one."""
+    return IN_ENVIRONMENT if reader.environment else "true"
+
+
 def find_environment(attributes: Mapping[str, str]) -> str:
     return first_value(attributes, ENVIRONMENT)
 
@@ -94,14 +99,12 @@ async def read_ownership_of_range(reader: Reader, start: int, *, may_be_old: boo
     return await read_ownership(reader, max(0, start // HOUR_NS - 1) * HOUR_NS, may_be_old=may_be_old)
 
 
-async def explain_unknown_names(
-    reader: Reader, start: int, *, environment: str | None, team: str | None = None
-) -> None:
+async def explain_unknown_names(reader: Reader, start: int, *, team: str | None = None) -> None:
     """Add a hint to an empty result if no service has the selected environment or team."""
-    if not environment and not team:
+    if not reader.environment and not team:
         return
-    owners = (await read_ownership_of_range(reader, start)).values()
-    selections = (("environment", environment, list_environments(owners)), ("team", team, list_teams(owners)))
+    owners = (await read_ownership_of_range(reader.unfiltered, start)).values()
+    selections = (("environment", reader.environment, list_environments(owners)), ("team", team, list_teams(owners)))
     for parameter, name, known_names in selections:
         if name and name not in known_names:
             closest = get_close_matches(name, known_names, n=_MAX_NAMES_IN_HINT, cutoff=0)

@@ -1,7 +1,7 @@
 """ClickHouse queries of one API request, and the metadata about them in the response."""
 
 import time
-from collections.abc import Awaitable, Callable, Hashable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Hashable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, Literal
@@ -28,6 +28,8 @@ _NOTABLE_WIDENING = 1.1  # a month that begins some minutes earlier needs no war
 
 WITHIN_SHARD = "/* within one shard */"
 """In a statement, this lets each shard run the subqueries on its own rows. See `keep_on_shards`."""
+ALL_ENVIRONMENTS = "/* all environments */"
+"""In a statement, this shows the rows of all environments, as whole traces need. Its own conditions must select."""
 
 _ARRIVALS: dict[DataKind, str] = {"spans": "arrivals", "logs": "log_arrivals"}
 _IMPORTS_SQL = """
@@ -206,6 +208,9 @@ class Reader:
     """Runs the ClickHouse queries of one API request. All queries can use the tenant as {tenant:String}.
 
     ClickHouse hides the rows of other tenants from them. This is a second defence: each query has its own condition.
+    It also hides the rows of other environments than `environment`, if that is set, and queries can use it as
+    {environment:String}. Rows without one stay visible, because a trace needs its sidecars and a service its hosts.
+    `build_span_filter`, `build_log_filter` and `RequestView` leave these out of what they select.
 
     now: time of the request, in nanoseconds since 1970.
     retention: how long data is stored. Without it, nothing expires by its age.
@@ -216,6 +221,8 @@ class Reader:
     time_range: of the request, for `find_damage`.
     inexact_calls: of all edges that were read. The metadata, warnings and rules report them.
     """
+
+    __slots__ = ("__dict__", "environment")  # see `in_environment`
 
     def __init__(
         self,
@@ -234,6 +241,7 @@ class Reader:
         self._request_cache = QueryCache()
         self.id = object()  # as the version of a cache entry that lasts for one request
         self.tenant = tenant
+        self.environment: str | None = None
         self.now = now
         self._retention = retention
         self._imports_start: dict[DataKind, int] = {}
@@ -253,6 +261,21 @@ class Reader:
         self._start_time = time.perf_counter()
         self._newest: dict[str, int] = {}
 
+    def in_environment(self, name: str | None) -> Reader:
+        """Return a reader of one environment, or of all. Both share all else, such as the warnings of the request."""
+        reader = object.__new__(Reader)
+        reader.__dict__, reader.environment = self.__dict__, name or None
+        return reader
+
+    @property
+    def unfiltered(self) -> Reader:
+        """The reader of all environments."""
+        return self.in_environment(None)
+
+    def shows(self, environments: Collection[str]) -> bool:
+        """Return whether something outside the tables of telemetry is visible, such as an alert or a host."""
+        return not self.environment or self.environment in environments or not any(environments)
+
     @property
     def pool(self) -> QueryPool:
         return self._pool or self.store.queries
@@ -262,7 +285,7 @@ class Reader:
         store = self.store
         lag = MAX_REPLICA_DELAY if store.layout.is_cluster else 0
         # `promote` changes the engine, and then adds old rows that no version of an entry reflects.
-        scope = self.tenant, store.inserter, store.history_since, self._deletions
+        scope = self.tenant, self.environment, store.inserter, store.history_since, self._deletions
         return TenantCache(self._cache, store, scope, self.now, lag)
 
     @property
@@ -282,7 +305,7 @@ class Reader:
 
     async def rows(self, sql: str, parameters: Mapping[str, Any] | None = None, /, **more: Any) -> list[dict[str, Any]]:
         """Run a query with bound parameters and return its rows."""
-        return await self._rows(sql, {"tenant": self.tenant, **(parameters or {}), **more}, self.tenant)
+        return await self._rows(sql, {**self._selection, **(parameters or {}), **more}, self.tenant)
 
     async def cached_rows(self, tables: Sequence[str], sql: str, **parameters: Any) -> list[dict[str, Any]]:
         """Run a query of some tables, unless its result is cached. On a server, it is cached for this request."""
@@ -294,7 +317,7 @@ class Reader:
 
     async def rows_with(self, settings: Settings, sql: str, parameters: Mapping[str, Any]) -> list[dict[str, Any]]:
         """Run a query like `rows`, with some settings of ClickHouse."""
-        return await self._rows(sql, {"tenant": self.tenant, **parameters}, self.tenant, settings)
+        return await self._rows(sql, {**self._selection, **parameters}, self.tenant, settings)
 
     async def rows_of_all_tenants(self, sql: str) -> list[dict[str, Any]]:
         """Run a query that sees all tenants. The caller decides who may see its result."""
@@ -304,10 +327,12 @@ class Reader:
         self, sql: str, *, output: str, settings: Mapping[str, str | int | float] | None = None, **parameters: Any
     ) -> bytes:
         """Run a query and return its result in the ClickHouse format `output`."""
-        parameters["tenant"] = self.tenant
+        parameters = self._selection | parameters
         settings = {**(settings or {}), **_subquery_settings(sql)}
         with tracer.start_as_current_span("SELECT", kind=trace.SpanKind.CLIENT, attributes=_span_attributes(sql)):
-            answer = await self.pool.raw(sql, parameters, self.tenant, output=output, settings=settings)
+            answer = await self.pool.raw(
+                sql, parameters, self.tenant, output=output, environment=self._environment_of(sql), settings=settings
+            )
         require_memory(len(answer))
         return answer
 
@@ -402,8 +427,8 @@ class Reader:
         resources: the table with the senders of this data.
         """
         if resources not in self._newest:
-            load = partial(self._read_newest, _NEWEST_SQL % resources, resources)
-            row = await self.cache.read(("freshness", resources), load, tables=[resources])
+            load = partial(self.unfiltered._read_newest, _NEWEST_SQL % resources, resources)
+            row = await self.unfiltered.cache.read(("freshness", resources), load, tables=[resources])
             self._newest[resources] = int(row["newest"])
         return self._newest[resources]
 
@@ -412,7 +437,8 @@ class Reader:
 
         async def load() -> NodeNames:
             row = await self._read_newest(_NODE_NAMES_SQL, "resources")
-            self._newest.setdefault("resources", int(row["newest"]))
+            if not self.environment:
+                self._newest.setdefault("resources", int(row["newest"]))
             qualified = frozenset(filter(is_qualified, row["databases"]))
             return NodeNames(frozenset(row["services"]), frozenset(row["databases"]) - qualified, qualified)
 
@@ -451,6 +477,13 @@ class Reader:
             **others,
         )
 
+    @property
+    def _selection(self) -> dict[str, Any]:
+        return {"tenant": self.tenant} | ({"environment": self.environment} if self.environment else {})
+
+    def _environment_of(self, sql: str) -> str | None:
+        return None if ALL_ENVIRONMENTS in sql else self.environment
+
     def _warn_of_widening(self, effective: TimeRange) -> None:
         """Say so if an answer is for a much longer range than requested, because the finer rollups have expired."""
         requested = self.time_range
@@ -487,7 +520,9 @@ class Reader:
     ) -> list[dict[str, Any]]:
         settings = {**(settings or {}), **_subquery_settings(sql)}
         with tracer.start_as_current_span("SELECT", kind=trace.SpanKind.CLIENT, attributes=_span_attributes(sql)):
-            result = await self.pool.rows(sql, parameters, tenant, settings=settings)
+            result = await self.pool.rows(
+                sql, parameters, tenant, environment=self._environment_of(sql), settings=settings
+            )
         require_memory()
         self.rows_read += result.rows_read
         return result.rows

@@ -14,7 +14,7 @@ from spanhouse_query.filters.log_filter import build_log_filter
 from spanhouse_query.filters.span_filter import SpanFilter, build_span_filter
 from spanhouse_query.filters.values import has_value
 from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import EnvironmentParameter, RangeParameters
+from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.store_access.reader import Meta
 from spanhouse_query.traces.attribute_sample import SAMPLE_SIZE, query_sample, sample_values
@@ -23,7 +23,6 @@ from spanhouse_query.traces.attribute_sample import SAMPLE_SIZE, query_sample, s
 class AttributesParameters(RangeParameters):
     signal: Literal["spans", "logs"] = Field("spans", description="With logs, the sample consists of log records.")
     service: str | None = Field(None, description="Only attributes of this service.")
-    environment: EnvironmentParameter = None
     prefix: str = Field("", description="Only suggestions that begin with this text.", examples=["http."])
     limit: int = Field(100, ge=1, le=1000, description="Maximum number of suggestions. The most frequent are returned.")
 
@@ -138,7 +137,7 @@ async def attribute_values(context: RequestContext, parameters: ValuesParameters
 async def _select(context: RequestContext, parameters: AttributesParameters) -> SpanFilter | Condition:
     context.reader.note_expiry(parameters.signal, parameters.range.start)
     build = build_log_filter if parameters.signal == "logs" else build_span_filter
-    return await build(context.reader, parameters.range, service=parameters.service, environment=parameters.environment)
+    return await build(context.reader, parameters.range, service=parameters.service)
 
 
 def _attribute_value(name: SpanField | Attribute, row: Mapping[str, Any]) -> AttributeValue:

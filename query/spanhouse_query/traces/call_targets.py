@@ -11,7 +11,7 @@ from spanhouse_runtime.units import SECOND_NS
 from spanhouse_query.filters.span_filter import SpanFilter, SpanKind
 from spanhouse_query.http_api.answers import Limit, ListMeta, list_meta
 from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import EnvironmentParameter, RangeParameters
+from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.services.requests import RequestView
 from spanhouse_query.store_access.time_range import TimeRange
 from spanhouse_query.traces.sample_plan import Plan, plan_reading
@@ -22,7 +22,6 @@ _SAMPLE_SIZE = 0.2
 
 class CallTargetsParameters(RangeParameters):
     service: str = Field(description="Name of the service.")
-    environment: EnvironmentParameter = None
     limit: Limit = 1000
 
 
@@ -68,7 +67,7 @@ async def call_targets(context: RequestContext, parameters: CallTargetsParameter
     plan = await plan_reading(context, window, longest=10 * SECOND_NS, size=_SAMPLE_SIZE)
     calls = []
     if plan.slices:
-        view = await RequestView.read(context, window, service=parameters.service, environment=parameters.environment)
+        view = await RequestView.read(context, window, service=parameters.service)
         is_call = view.of_spans(SpanFilter("kind IN ('client', 'producer')", {}))
         calls = _list_calls(await context.reader.rows(call_targets_sql(plan, is_call.sql), is_call.parameters))
     return CallTargetsAnswer(

@@ -9,7 +9,7 @@ from spanhouse_runtime.units import HOUR_NS
 from spanhouse_storage.semantics.span_columns import START_NS
 
 from spanhouse_query.filters.span_filter import MAX_DURATION
-from spanhouse_query.store_access.reader import Reader
+from spanhouse_query.store_access.reader import ALL_ENVIRONMENTS, Reader
 
 OF_TRACES = "tenant = {tenant:String} AND trace_id IN {trace_ids:Array(FixedString(16))}"
 END_NS = f"greatest(toUnixTimestamp64Nano(ts), {START_NS} + least(duration, {MAX_DURATION})::Int64)"
@@ -18,7 +18,7 @@ SELECT
     lower(hex(trace_id)) AS id, min({START_NS}) AS start, max({END_NS}) AS end,
     toUnixTimestamp64Nano(max(ts)) AS last, count() AS spans
 FROM important_spans
-WHERE {OF_TRACES}
+WHERE {OF_TRACES} {ALL_ENVIRONMENTS}
 GROUP BY trace_id
 """
 

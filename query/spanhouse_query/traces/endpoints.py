@@ -42,6 +42,7 @@ ENDPOINTS = [
         trace_comparison,
         "How a trace differs from another one, or from others of its operation",
         error_statuses=(404,),
+        has_environments=False,
     ),
     _read(
         "GET /traces/{trace_id}/analysis",

@@ -8,7 +8,7 @@ from typing import Any
 from spanhouse_runtime.units import DAY_NS
 
 from spanhouse_query.http_api.problems import invalid_parameter, not_found
-from spanhouse_query.store_access.reader import SMALL_READ, Reader
+from spanhouse_query.store_access.reader import ALL_ENVIRONMENTS, SMALL_READ, Reader
 from spanhouse_query.store_access.time_range import MAX_INT64
 from spanhouse_query.traces.copies import SPANS, is_unexpired, read_copies
 from spanhouse_query.traces.short_ids import find_short_id
@@ -94,7 +94,7 @@ class TraceExtent:
     @property
     def where(self) -> str:
         """SQL condition that selects the spans of the traces. It needs the query parameters in `parameters`."""
-        return f"tenant = {{tenant:String}} AND {TRACE_ID_IN} AND {_IN_EXTENT}"
+        return f"tenant = {{tenant:String}} AND {TRACE_ID_IN} AND {_IN_EXTENT} {ALL_ENVIRONMENTS}"
 
     @property
     def parameters(self) -> dict[str, Any]:

@@ -41,6 +41,7 @@ async def read_resources(
     context: RequestContext, ids: Iterable[int], table: str = "resources"
 ) -> dict[int, StoredResource]:
     """Return resources by id. They are cached without expiry, because an id is a hash."""
+    context = context.unfiltered
 
     def key(resource_id: int) -> tuple[str, int]:
         return table, resource_id

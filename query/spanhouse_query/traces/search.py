@@ -19,7 +19,7 @@ from spanhouse_query.filters.subject import SPAN
 from spanhouse_query.filters.trace_grammar import read_traces
 from spanhouse_query.http_api.cursor import TracePosition, hash_parameters, read_cursor, write_cursor
 from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import Duration, EnvironmentParameter, RangeParameters
+from spanhouse_query.http_api.parameters import Duration, RangeParameters
 from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.store_access.reader import Meta, Reader
 from spanhouse_query.store_access.time_range import MAX_INT64, TimeRange
@@ -46,7 +46,6 @@ class SearchParameters(RangeParameters):
     """Conditions on spans and traces. A trace matches if a single span in the time range matches all those on spans."""
 
     service: str | None = Field(None, description="Service of the span.")
-    environment: EnvironmentParameter = None
     operation: str | None = Field(None, description="Name of the span.")
     kind: SpanKind | None = Field(None, description="Kind of the span.")
     status: SpanStatus | None = Field(None, description="Status of the span. `error` selects all failed spans.")
@@ -99,7 +98,7 @@ class SearchParameters(RangeParameters):
     def digest(self) -> str:
         """Hash of the request parameters that must be the same for all pages of a search."""
         names = SearchParameters.model_fields.keys() - {"from_", "to", "limit", "cursor", "total"}
-        return hash_parameters(self.model_dump(include=names))
+        return hash_parameters(self.model_dump(include=names) | {"environment": self.environment})
 
 
 class ListParameters(SearchParameters):
@@ -189,10 +188,10 @@ async def find_traces(
         time_range, after = read_cursor(parameters.cursor, parameters.digest)
     names, condition = ("service", "operation", "kind", "status"), parameters.condition
     values = {name: value for name in names if (value := getattr(parameters, name)) is not None}
-    if isinstance(condition, InTrace) and not values and parameters.error is None and not parameters.environment:
+    if isinstance(condition, InTrace) and not values and parameters.error is None and not reader.environment:
         # Without other conditions on the span, it is enough that any span of the trace matches.
         condition = condition.operand
-    values |= {"environment": parameters.environment, "error": parameters.has_error}
+    values["error"] = parameters.has_error
     where = await build_span_filter(reader, time_range, condition, q=parameters.q, **values, or_started=True)
     max_duration = MAX_INT64 if parameters.max_duration is None else parameters.max_duration
     durations = DurationRange(parameters.min_duration or 0, max_duration)

@@ -142,5 +142,11 @@ ENDPOINTS = [
         signals=(),
     ),
     Endpoint("POST /privacy/preview", PrivacyApi.preview_privacy_rules, "Preview privacy rules", Action.READ_PRIVACY),
-    Endpoint("GET /privacy/findings", PrivacyApi.find_personal_data, "Data that looks personal", Action.READ_PRIVACY),
+    Endpoint(
+        "GET /privacy/findings",
+        PrivacyApi.find_personal_data,
+        "Data that looks personal",
+        Action.READ_PRIVACY,
+        has_environments=False,
+    ),
 ]

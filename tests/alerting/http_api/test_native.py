@@ -399,6 +399,8 @@ def test_environment_selects_its_alerts_and_incidents_and_those_without_one(api)
 
     assert sorted(column(alerts, "alerts", "name")) == ["Disk", "OfService", "Own"]
     assert sorted(column(incidents, "incidents", "id")) == ["disk", "own"]
+    summary = api.get("/api/v1/alerts/summary", {"environment": "staging"})
+    assert (summary["firing"], sum(summary["incidents"].values())) == (3, 2)
 
 
 def test_summary_rates_nodes_by_environment(api):

@@ -18,8 +18,11 @@ from spanhouse_alerting.standby.shared_records import encode_states
 from spanhouse_monitors.primary.group import Group
 from spanhouse_monitors.primary.shared_configuration import SharedConfiguration
 from spanhouse_monitors.primary.votes import Request
+from spanhouse_storage import METRICS
 
 from tests.alerting.http_api.api import HOUR, ORDER, SHOP
+from tests.support.metrics import gauge, metrics_request, metrics_segment, number
+from tests.support.spans import MILLISECOND
 
 SETTINGS = """
 builtin_rules: true
@@ -155,6 +158,22 @@ def test_preview_has_a_rule_file_and_a_group_for_replay(shop):
     assert replayed(shop.post(PREVIEW, {"id": failing["id"]})["group"]) == []
 
 
+def test_rule_with_a_query_reads_one_environment(api, tmp_path):
+    for name, value in {"production": 1, "staging": 20, "": 300}.items():
+        stock = {"cart": [gauge("stock", number(value, at=(api.now - 90_000) * MILLISECOND), unit="")]}
+        export = metrics_request(stock, resource={"deployment.environment.name": name})
+        (segment := tmp_path / f"{value}").write_bytes(metrics_segment([export], tenant=api.tenant))
+        api.alerting.queries(api.tenant).store.insert_segment(segment, f"{api.tenant} {value}", METRICS)
+    rule = {"measure": "promql", "query": "sum(stock)", "threshold": 0}
+    put(api, "all", rule)
+    put(api, "one", rule | {"environment": "production"})
+
+    assert api.firing_summaries() == {"all": "all: 321 is above 0", "one": "one: 301 is above 0"}
+    (alert,) = api.get("/api/v1/alerts", {"environment": "staging"})["alerts"]
+    assert alert["name"] == "all"
+
+
+@pytest.mark.slow
 def test_preview_names_the_language_of_its_query(shop):
     for language, query in {"promql": "rate(errors[5m])", "logql": 'rate({a="b"} |= "c" [5m])'}.items():
         rule = {"name": "errors", "measure": "promql", "query": query, "threshold": 1}

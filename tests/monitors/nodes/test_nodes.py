@@ -299,6 +299,17 @@ def test_nodes_are_listed_worst_first_and_filtered(network, get):
 
 
 @pytest.mark.slow
+def test_environment_selects_its_nodes_and_those_without_one(network, get):
+    for name in ("production", "staging", ""):
+        network.report(name or "shared", resource={"deployment.environment.name": name})
+
+    answer = get("/api/v1/nodes", environment="production").json()
+
+    assert sorted(node["id"] for node in answer["nodes"]) == ["production", "shared"]
+    assert sum(answer["statuses"].values()) == 2
+
+
+@pytest.mark.slow
 def test_node_has_its_watchers_and_history(network, get):
     network.report("rack/a", ago=2 * HOUR, cpu=1.0)
     network.report("rack/a", ago=10 * MINUTE, cpu=0.25, disks={"/": 0.5, "/data": 0.75})

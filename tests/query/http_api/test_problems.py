@@ -19,7 +19,7 @@ def test_unknown_parameter_is_rejected_with_known_ones(service):
     body = problem(service, "/api/v1/services", form="x")
 
     assert (body["type"], body["parameter"]) == ("unknown-parameter", "form")
-    assert " ".join(body["allowed"]) == "from to environment sidecars compare apdex_t steps trends checks"
+    assert " ".join(body["allowed"]) == "from to sidecars compare apdex_t steps trends checks environment"
 
 
 def test_path_parameter_is_rejected_in_query(service):

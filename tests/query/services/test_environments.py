@@ -1,10 +1,11 @@
 """The parameter `environment` of the routes that read spans and log records."""
 
 import pytest
+from starlette.testclient import TestClient
 
 from tests.query.errors.test_errors import START, failed_span
 from tests.support.logs import logs_request, record, store_logs
-from tests.support.spans import SECOND, request
+from tests.support.spans import SECOND, SERVER, request, span
 
 pytestmark = pytest.mark.slow
 
@@ -29,6 +30,64 @@ def get(service, tenant):
 
 def test_environments_are_listed(get):
     assert get("environments")["environments"] == ["production", "staging"]
+
+
+def test_environment_that_sends_only_logs_is_listed(service, tenant):
+    logs = logs_request({"web": [record(at=START)]}, resource={"deployment.environment.name": "edge"})
+    store_logs(service.store, logs, tenant=tenant)
+
+    assert service.get("/api/v1/environments", RANGE, tenant=tenant)["environments"] == ["edge"]
+
+
+def test_error_has_its_own_history_in_each_environment(service, tenant):
+    def send(environment, minute, kind="KeyError"):
+        spans = {"web": [failed_span(minute, kind, "no cart", "")]}
+        service.feed([request(spans, environment=environment)], tenant=tenant)
+
+    def get(path, environment, **parameters):
+        return service.get(f"/api/v1/{path}", {"environment": environment, **parameters}, tenant=tenant)
+
+    send("staging", 0)
+    send("production", 2)
+    send("staging", 1, "OnlyStaging")
+    ids = {group["type"]: group["id"] for group in get("errors", "", **RANGE)["groups"]}
+    local = TestClient(
+        service.client.app, "http://localhost", headers={"X-Scope-OrgID": tenant}, client=("127.0.0.1", 50000)
+    )
+    local.post(f"/api/v1/errors/{ids['KeyError']}/resolve?at={START + 180 * SECOND}", json={}).raise_for_status()
+    send("staging", 4)
+
+    assert get("errors/first", "production")["groups"] == [
+        {"id": ids["KeyError"], "first_seen": str(START + 120 * SECOND)}
+    ]
+    assert [get(f"errors/{ids['KeyError']}", name, **RANGE)["group"]["state"] for name in SIZES] == ["resolved", "open"]
+    missing = local.get(f"/api/v1/errors/{ids['OnlyStaging']}?environment=production")
+    assert (missing.status_code, "in production" in missing.text) == (404, True)
+
+
+def test_trace_stays_whole_across_environments(service, tenant):
+    page = span("GET /", kind=SERVER, start=START)
+    payment = span("pay", parent=page, kind=SERVER, start=START, error=True)
+    service.feed([request({"web": [page]}, environment="production")], tenant=tenant)
+    service.feed([request({"bank": [payment]}, environment="shared")], tenant=tenant)
+
+    def get(path, **parameters):
+        return service.get(f"/api/{path}", {"environment": "production", **parameters}, tenant=tenant)
+
+    assert len(get(f"v1/traces/{page.trace_id.hex()}")["resourceSpans"]) == 2
+    assert [trace["spans"] for trace in get("v1/traces", q="trace.service = bank", **RANGE)["traces"]] == [2]
+    (found,) = get("traces", service="web", start=START // 1000, end=RANGE["to"] // 1000)["data"]
+    assert len(found["spans"]) == 2
+
+
+def test_trace_is_compared_with_those_of_its_environment(service, tenant):
+    for environment, durations in {"production": [3, 1], "staging": [10, 10, 10]}.items():
+        spans = [span("GET /", kind=SERVER, start=START, duration=seconds * SECOND) for seconds in durations]
+        service.feed([request({"web": spans}, environment=environment)], tenant=tenant)
+
+    answer = service.get("/api/v1/traces/compare", {"trace": spans[0].trace_id.hex(), **RANGE}, tenant=tenant)
+
+    assert (answer["base_traces"], answer["base_duration_ns"]) == (2, 10 * SECOND)
 
 
 def test_environment_is_silent_while_another_goes_on(service, tenant):

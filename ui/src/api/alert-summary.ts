@@ -1,7 +1,7 @@
 /** The state of alerting, which every page shows. The service answers from memory. */
 import { computed, signal } from "@preact/signals";
 
-import { environment } from "../state/environment";
+import { parameter } from "../state/location";
 import { type ApiError, fetchJson } from "./client";
 import { alertsRevision, liveUpdates } from "./live-updates";
 import { createRefreshScheduler } from "./refresh-scheduler";
@@ -22,19 +22,13 @@ export const isAlertingOff = computed(() => alertSummaryError.value?.status === 
 
 /** Return the highest severity of the firing alerts of a service or other node, in the selected environment. */
 export function nodeSeverity(name: string): Severity | undefined {
-  const summary = alertSummary.value;
-  if (!environment.value) return own(summary?.nodes, name);
-  const severities = [environment.value, ""].map((key) => own(own(summary?.nodes_by_environment, key), name));
-  return SEVERITIES.find((severity) => severities.includes(severity));
-}
-
-function own<T>(values: Readonly<Record<string, T>> | undefined, key: string): T | undefined {
-  return values && Object.hasOwn(values, key) ? values[key] : undefined;
+  const nodes = alertSummary.value?.nodes;
+  return nodes && Object.hasOwn(nodes, name) ? nodes[name] : undefined;
 }
 
 export async function loadAlertSummary(): Promise<void> {
   try {
-    const summary = await fetchJson<AlertingSummaryAnswer>("/api/v1/alerts/summary", {}, undefined, "refresh");
+    const summary = await fetchJson<AlertingSummaryAnswer>("/api/v1/alerts/summary", { environment: parameter("environment") }, undefined, "refresh");
     // An equal summary must not draw a large map again.
     if (JSON.stringify(summary) !== JSON.stringify(alertSummary.peek())) alertSummary.value = summary;
     alertSummaryError.value = undefined;
@@ -45,12 +39,12 @@ export async function loadAlertSummary(): Promise<void> {
   }
 }
 
-/** Load the summary now, and when the stream reports a change or loses its connection. */
+/** Load the summary now, and when the stream reports a change or loses its connection, or another environment is selected. */
 export function followAlertSummary(): void {
   const { requestRefresh } = createRefreshScheduler(async () => {
     if (isAlertingOff.peek() && alertsRevision.peek() === null) return false;
     await loadAlertSummary();
     return alertSummaryError.peek() !== undefined;
   }, 0);
-  computed(() => `${liveUpdates.value.isConnected} ${alertsRevision.value}`).subscribe(requestRefresh);
+  computed(() => `${liveUpdates.value.isConnected} ${alertsRevision.value} ${parameter("environment")}`).subscribe(requestRefresh);
 }

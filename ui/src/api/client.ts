@@ -1,5 +1,5 @@
 /** HTTP requests to the query service. */
-import { environmentParameter } from "../state/environment";
+import { environment } from "../state/environment";
 import { browserUrl } from "../state/path-prefix";
 import { tenantHeader } from "../state/tenant";
 import { ME_PATH } from "./me";
@@ -109,7 +109,7 @@ async function reportRefusal({ status }: Response): Promise<void> {
 
 export function requestUrl(...[path, parameters]: ApiRequest): string {
   const query = new URLSearchParams();
-  const all: QueryParameters = { ...environmentParameter(path), ...parameters };
+  const all: QueryParameters = { environment: environment.peek(), ...parameters };
   for (const [name, value] of Object.entries(all)) {
     if (typeof value === "object") value.forEach((item) => query.append(name, item));
     else if (value !== undefined && value !== "") query.set(name, String(value));

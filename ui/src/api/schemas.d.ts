@@ -4023,6 +4023,7 @@ export type RuleGroup = {
     interval: string;
     query_offset: string | null;
     limit: number;
+    environment: string;
     labels?: {
         [key: string]: string;
     };
@@ -4051,6 +4052,7 @@ export type RuleGroupBody = {
     interval: string;
     query_offset: string | null;
     limit: number;
+    environment: string;
     labels?: {
         [key: string]: string;
     };

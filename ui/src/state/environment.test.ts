@@ -1,7 +1,7 @@
 import type { Signal } from "@preact/signals";
 import { expect, test, vi } from "vitest";
 
-import { environmentParameter } from "./environment";
+import { environment } from "./environment";
 import { pathSegments } from "./location";
 
 vi.mock("./location", async () => ({
@@ -10,13 +10,13 @@ vi.mock("./location", async () => ({
 }));
 
 test.each([
-  [["services"], "/api/v1/services/cart/operations", { environment: "staging" }],
-  [["errors"], "/api/v1/errors/first", {}],
-  [["traces"], "/api/v1/traces", { environment: "staging" }],
-  [["traces", "ab12"], "/api/v1/traces", { environment: "" }],
-  [["dashboards", "shop"], "/api/v1/latency", { environment: "" }],
-])("the page %j sends %s the parameters %j", (segments, path, expected) => {
+  [["services"], "staging"],
+  [["dashboards", "shop"], "staging"],
+  [["traces"], "staging"],
+  [["traces", "ab12"], ""],
+  [["rules"], ""],
+])("the page %j shows the environment %j", (segments, expected) => {
   (pathSegments as Signal<string[]>).value = segments;
 
-  expect(environmentParameter(path)).toEqual(expected);
+  expect(environment.value).toBe(expected);
 });

@@ -10,14 +10,11 @@ from spanhouse_query.compat.loki.labels import SERVICE, without_empty
 from spanhouse_query.compat.loki.parameters import LokiAnswer, LokiRange
 from spanhouse_query.compat.loki.pipeline import Pipeline
 from spanhouse_query.compat.loki.streams import records_within
-from spanhouse_query.filters.log_filter import LOG_MINUTES
+from spanhouse_query.filters.log_filter import LOG_MINUTES, RECORD_BYTES
 from spanhouse_query.http_api.answers import Limit
 from spanhouse_query.http_api.endpoint import RequestContext
 
 # The same size as in the counts by minute.
-_RECORD_BYTES = (
-    "length(body) + arraySum((key, text) -> length(key) + length(text), mapKeys(attributes), mapValues(attributes))"
-)
 
 
 class LokiVolumeParameters(LokiRange):
@@ -38,8 +35,8 @@ async def loki_volume(context: RequestContext, parameters: LokiVolumeParameters)
     within = await records_within(reader, query, reader.time_range)
     pipeline, texts = await Pipeline.prepare(reader, query, within, lambda stages: ", ".join(map(stages.value, names)))
     where = await pipeline.statement.where(reader, texts)
-    table, size = "logs", _RECORD_BYTES
-    if {*names, *selected} == {SERVICE} and not query.stages:
+    table, size = "logs", RECORD_BYTES
+    if {*names, *selected} == {SERVICE} and not query.stages and not reader.environment:
         table, size, texts = LOG_MINUTES, "bytes", "service"
     reader.note_expiry("logs" if table == "logs" else "log counts", parameters.range.start)
     # As in Loki, a record counts only if it has all target labels.

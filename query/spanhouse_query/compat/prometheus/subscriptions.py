@@ -120,9 +120,9 @@ class Subscriptions:
 
     async def _events(self, tenant: str, parameters: SubscriptionParameters) -> AsyncGenerator[bytes]:
         """Generate an empty chunk when the query has a result, and then its events. Raises Problem before that."""
-        evaluate = partial(self._evaluate_and_count, tenant, parameters.query)
+        evaluate = partial(self._evaluate_and_count, tenant, parameters)
         start_feed = partial(Feed, evaluate, parameters.interval / SECOND_NS, self.stops_within)
-        feeds, key = self._feeds[tenant], (parameters.query, parameters.interval)
+        feeds, key = self._feeds[tenant], (parameters.query, parameters.environment, parameters.interval)
         if key not in feeds.keys and len(feeds.keys) >= _MAX_FEEDS:
             raise query_too_large(f"the tenant has {_MAX_FEEDS} different subscriptions; end or combine some of them")
         with feeds.join(key, start_feed) as feed:
@@ -142,24 +142,26 @@ class Subscriptions:
                 if time.monotonic() >= end:
                     return
 
-    async def _evaluate_and_count(self, tenant: str, query: str) -> Response:
+    async def _evaluate_and_count(self, tenant: str, subscription: SubscriptionParameters) -> Response:
         try:
-            return await self._evaluate(tenant, query)
+            return await self._evaluate(tenant, subscription)
         except StoreError as error:
             problem = problem_from_error(error, INSTANT_QUERY.hint)
             self.on_store_error(problem.kind)
             raise problem from None
 
-    async def _evaluate(self, tenant: str, query: str) -> Response:
+    async def _evaluate(self, tenant: str, subscription: SubscriptionParameters) -> Response:
         """Run an instant query with the limits of a request. Raises Problem for an error in the query."""
-        operations, parameters = self.operations, QueryParameters.model_validate({"query": query})
+        operations, parameters = self.operations, QueryParameters.model_validate({"query": subscription.query})
         queries = TenantQueries(operations.store, tenant, operations.settings, operations.cache)
         with queries.context(operations.clock() // MILLISECOND_NS) as context:
             # As for a page that refreshes itself, a steady flow keeps its large inserts.
             signals = set(INSTANT_QUERY.signals) - operations.steady_signals()
             await RecentData(operations.track_query, tenant, signals, is_live=True).store()
             try:
-                response = await INSTANT_QUERY.bound_handler(context, parameters)
+                response = await INSTANT_QUERY.bound_handler(
+                    context, parameters.select_environment(subscription.environment)
+                )
             except QueryError as error:
                 raise invalid_parameter("query", str(error)) from None
         assert isinstance(response, Response)  # noqa: S101 - the handlers of Prometheus' API encode their answers

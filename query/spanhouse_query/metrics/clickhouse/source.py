@@ -82,10 +82,10 @@ class StoredMetrics:
         if not parts:
             return Selection([], selector.point_matchers, is_complete=True)
         # All selectors of a query need the same identities, or the operands of an operator would not match.
-        identities = self._identities or await read_identities(self._reader, cache)
+        identities = self._identities or await read_identities(self._reader)
         selection, has_merged = await select_series(search, selector, parts, identities)
         if has_merged and not self._identities:  # their resources may have just arrived
-            current = await read_identities(self._reader, cache, may_refresh=True)
+            current = await read_identities(self._reader, may_refresh=True)
             if current != identities:
                 selection, _ = await select_series(search, selector, parts, identities := current)
         self._identities = identities

@@ -20,6 +20,7 @@ from spanhouse_runtime.units import SECOND_NS
 from spanhouse_storage.columns import Columns, Names, columns_of
 
 from spanhouse_query.filters.literals import SEVERITIES
+from spanhouse_query.filters.log_filter import RECORD_BYTES
 from spanhouse_query.filters.values import LOG_COLUMNS, SEVERITY_LEVEL
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.metrics.from_spans.connector import ENVIRONMENT_LABELS, add_jobs
@@ -43,6 +44,7 @@ from spanhouse_query.service_map.peer_services import is_unanswered
 from spanhouse_query.service_map.rare_peers import join_rare_peers
 from spanhouse_query.service_map.rollup import EdgeQuery
 from spanhouse_query.services.rollups import select_red_source
+from spanhouse_query.store_access.ownership import LOG_IN_ENVIRONMENT
 from spanhouse_query.store_access.reader import NodeNames, Reader
 
 type Floats = NDArray[np.float64]
@@ -64,6 +66,11 @@ _SPAN_MEASURES = {
     "histogram": "sum(r.duration_sum)::Float64 AS duration_sum, sumMap(r.buckets) AS buckets",
 }
 _STATUS_CODES = ("", "STATUS_CODE_UNSET", "STATUS_CODE_ERROR")
+# The counts by minute have no environment.
+_RECORDS_AS_COUNTS = f"""(
+    SELECT tenant, toStartOfMinute(ts) AS minute, service, severity, 1 AS records, {RECORD_BYTES} AS bytes FROM logs
+    WHERE toStartOfFiveMinutes(ts) BETWEEN toStartOfFiveMinutes(toDateTime({{first:Int64}}, 'UTC'))
+        AND toDateTime({{last:Int64}}, 'UTC') AND {LOG_IN_ENVIRONMENT})"""
 SERVICE_LABELS = (METRIC_NAME, *SERVICE_NAMES, "job", "environment", "status_code", "code", "le")
 
 
@@ -323,11 +330,13 @@ async def _read_logs(
     context: RequestContext, metric: SpanMetric, alternatives: Alternatives, timeline: Timeline
 ) -> Counts:
     condition, parameters = build_condition(_LOG_COLUMNS, alternatives)
+    if context.reader.environment:
+        context.reader.note_expiry("logs", timeline.range.start)
     sql = f"""
 SELECT
     service, {SEVERITY_LEVEL} AS level, {_AT_NODES.format(start="toUnixTimestamp(minute)")} AS node,
     count() AS rows, sum({metric.measure})::Float64 AS value
-FROM log_counts_1m
+FROM {_RECORDS_AS_COUNTS if context.reader.environment else "log_counts_1m"}
 WHERE tenant = {{tenant:String}} AND minute >= toDateTime({{first:Int64}}) AND minute < toDateTime({{last:Int64}})
     AND toStartOfHour(minute) BETWEEN toStartOfHour(toDateTime({{first:Int64}}, 'UTC')) AND toDateTime({{last:Int64}})
     AND {condition}

@@ -30,7 +30,7 @@ _CONNECTION_TYPES = ("", "messaging_system", "database", "virtual_node")
 
 def scope_calls(context: RequestContext, metric: SpanMetric) -> RequestContext:
     """Return the context in which the calls of a metric are read. Tempo's service graph shows sidecars."""
-    return replace(context, environment=None, shows_sidecars=not metric.is_reserved)
+    return replace(context, shows_sidecars=not metric.is_reserved)
 
 
 async def edge_condition(

@@ -34,8 +34,10 @@ class _Progress:
     evidence: Evidence
 
 
-async def read_identities(reader: Reader, cache: TenantCache, *, may_refresh: bool = False) -> Identities:
+async def read_identities(reader: Reader, *, may_refresh: bool = False) -> Identities:
     """Return the identities, which can be 15 seconds old. may_refresh: update them first, if that is cheap."""
+    reader = reader.unfiltered  # a series has the same labels, whatever is selected
+    cache = reader.cache
     recent = await read_recent_resources(reader, cache)
     if may_refresh and recent.total <= _FEW_RESOURCES:
         recent = await read_recent_resources(reader, cache, refreshes=True)

@@ -119,7 +119,7 @@ class _LabelNames:
     @classmethod
     async def read(cls, reader: Reader, metric: QueriedMetric) -> _LabelNames:
         resource_keys = {row["key"] for row in await reader.rows(_RESOURCE_KEYS, metric=metric.name)}
-        identities = await read_identities(reader, reader.cache)
+        identities = await read_identities(reader)
         return cls(metric, await service_label(reader), resource_keys, identities.all_keys)
 
     def of(self, key: ast.Field | ast.Attribute, parameter: str) -> str:

@@ -188,7 +188,7 @@ ORDER BY period
 
 
 async def _read_calls(context: RequestContext, source: Source, periods: range) -> Rows:
-    context = replace(context, environment=None, shows_sidecars=False)
+    context = replace(context, shows_sidecars=False)
     query = EdgeQuery(
         measures=("stored", "calls", "errors"),
         start=f"toUInt32(intDiv(unit_start, {periods.step}) * {periods.step})",

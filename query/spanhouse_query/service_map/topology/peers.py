@@ -22,13 +22,14 @@ from spanhouse_query.service_map.edges import WHOLE_RANGE, MapEdges
 from spanhouse_query.service_map.nodes import ObservedNode
 from spanhouse_query.service_map.resource_rollup import RolledMinutes, RollupChanged, in_periods, period_parameters
 from spanhouse_query.service_map.rollup import EdgeQuery
-from spanhouse_query.service_map.scope import in_environment
 from spanhouse_query.service_map.selection import Selection, read_map_edges
 from spanhouse_query.service_map.selection_sample import read_in_time
 from spanhouse_query.service_map.topology.answer import Location
 from spanhouse_query.services.percentiles import Latency
 from spanhouse_query.store_access import compute_budget
 from spanhouse_query.store_access.check_spans import IS_NO_CHECK
+from spanhouse_query.store_access.ownership import in_environment
+from spanhouse_query.store_access.reader import ALL_ENVIRONMENTS
 from spanhouse_query.store_access.time_range import TimeRange
 
 INSTANCE = "service.instance.id"
@@ -59,7 +60,7 @@ PEERS = f"""
             any({ENVIRONMENT_SQL}) AS environment,
             min(r.first_seen) AS first_seen,
             toUnixTimestamp64Milli(max(r.last_seen)) AS last_ms
-        FROM resources AS r WHERE tenant = {{tenant:String}} GROUP BY id
+        FROM resources AS r WHERE tenant = {{tenant:String}} GROUP BY id {ALL_ENVIRONMENTS}
     )"""
 _START = "fromUnixTimestamp64Nano({from:Int64}, 'UTC')"
 # Of the previous time range, the topology only needs to know who called whom.
@@ -158,11 +159,11 @@ async def _read_peers(
 ) -> list[TopologyPeer]:
     gaps = rolled.gaps(window)
     bounds = period_parameters("gap", gaps) | (rolled.parameters if rolled.minutes else {})
-    sql = peers_sql(rolled, gaps, in_environment(context))
-    rows = await context.reader.rows(sql, {**parameters, **bounds}, environment=context.environment or "")
+    sql = peers_sql(rolled, gaps, in_environment(context.reader))
+    rows = await context.reader.rows(sql, {**parameters, **bounds})
     if sum(row["rolled_rows"] for row in rows) != sum(minute.request_rows for minute in rolled.minutes.values()):
         raise RollupChanged
-    rows = [row for row in rows if row["name"] or not context.environment]
+    rows = [row for row in rows if row["name"] or not context.reader.environment]
     await to_thread.run_sync(charge_analysis, len(rows), "peers")
     latencies = await to_thread.run_sync(_build_latencies, rows)
     return await to_thread.run_sync(lambda: list(map(_parse_peer, rows, latencies, strict=True)))

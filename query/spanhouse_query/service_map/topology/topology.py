@@ -21,7 +21,6 @@ from spanhouse_query.service_map.drawing import Drawing, DrawnNode
 from spanhouse_query.service_map.edges import MapEdges, align_window
 from spanhouse_query.service_map.nodes import list_nodes, summarize_requests
 from spanhouse_query.service_map.samples import read_usual_p95
-from spanhouse_query.service_map.scope import EnvironmentParameters
 from spanhouse_query.service_map.selection import check_attribute
 from spanhouse_query.service_map.service_map import build_edges
 from spanhouse_query.service_map.topology.answer import (
@@ -49,7 +48,7 @@ _COLORS: dict[HealthStatus, str] = {"healthy": "green", "degraded": "yellow", "u
 _WORST_STATE_FIRST: tuple[NodeState, ...] = ("failing", "silent", "slower")
 
 
-class TopologyParameters(EnvironmentParameters, WindowParameters):
+class TopologyParameters(WindowParameters):
     """Parameters of the topology."""
 
     always_compares = True
@@ -83,9 +82,7 @@ class TopologyParameters(EnvironmentParameters, WindowParameters):
 
 async def topology(context: RequestContext, parameters: TopologyParameters) -> Topology | Response:
     """Return the topology at the end of the time range, or now if that is earlier."""
-    return await compute_budget.within_deadline(
-        _topology(replace(parameters.narrow(context), shows_sidecars=True), parameters)
-    )
+    return await compute_budget.within_deadline(_topology(replace(context, shows_sidecars=True), parameters))
 
 
 async def _topology(context: RequestContext, parameters: TopologyParameters) -> Topology | Response:

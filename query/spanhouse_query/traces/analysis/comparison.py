@@ -15,7 +15,8 @@ from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters, TraceIdPrefix
 from spanhouse_query.http_api.problems import not_found
 from spanhouse_query.store_access.compute_budget import stops_at_deadline
-from spanhouse_query.store_access.reader import Meta
+from spanhouse_query.store_access.ownership import ENVIRONMENT_SQL
+from spanhouse_query.store_access.reader import Meta, Reader
 from spanhouse_query.traces.analysis.clock_skew import correct_clocks
 from spanhouse_query.traces.analysis.critical_path import compute_self_times
 from spanhouse_query.traces.analysis.tree import Span, SpanTree, read_tree, read_trees
@@ -26,6 +27,12 @@ _MAX_BASE_TRACES = 50
 _MAX_DIFFERENCES = 500
 # Deeper spans count for their ancestor at this depth.
 _MAX_DEPTH = 50
+_ENVIRONMENT_SQL = f"""
+SELECT {ENVIRONMENT_SQL} AS environment FROM resources
+WHERE tenant = {{tenant:String}}
+    AND id IN (SELECT resource_id FROM spans_v2 WHERE %s AND span_id = unhex({{span_id:String}})::FixedString(8))
+LIMIT 1
+"""
 
 
 class ComparisonParameters(RangeParameters):
@@ -98,11 +105,18 @@ async def trace_comparison(context: RequestContext, parameters: ComparisonParame
     )
 
 
+async def _read_environment(reader: Reader, extent: TraceExtent, span_id: str) -> str | None:
+    sql = extent.with_copies(_ENVIRONMENT_SQL % extent.where)
+    rows = await reader.rows(sql, extent.parameters, span_id=span_id)
+    return rows[0]["environment"] if rows else None
+
+
 async def _find_similar_traces(
     context: RequestContext, parameters: ComparisonParameters, tree: SpanTree, extent: TraceExtent
 ) -> list[TraceExtent]:
-    """Return the latest other traces whose root span has the same service and operation as that of `tree`."""
+    """Return the latest other traces whose root span has the same service, operation and environment as in `tree`."""
     root = _root(tree)
+    context = context.in_environment(await _read_environment(context.reader, extent, root.id))
     is_other_root = And((IS_ROOT, Compare(SpanField("trace_id"), "!=", extent.trace_ids[0])))
     where = await build_span_filter(
         context.reader, parameters.range, is_other_root, service=root.service, operation=root.operation

@@ -16,7 +16,7 @@ from spanhouse_query.filters.formatting import format_name
 from spanhouse_query.filters.nested_values import shown_value
 from spanhouse_query.filters.span_filter import SpanFilter, SpanKind, build_span_filter
 from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import EnvironmentParameter, RangeParameters
+from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.store_access.reader import Meta
 from spanhouse_query.thresholds import difference_variance
 from spanhouse_query.traces.attribute_sample import MAX_VALUE_LENGTH
@@ -31,7 +31,6 @@ _SIGNIFICANCE_LEVEL = 0.01
 class SelectionParameters(RangeParameters):
     q: str = Field(description="Filter that selects spans. The rest are those that do not match it.")
     service: str | None = Field(None, description="Compare only spans of this service.")
-    environment: EnvironmentParameter = None
     operation: str | None = Field(None, description="Compare only spans with this name.")
     kind: SpanKind | None = Field(None, description="Compare only spans of this kind.")
 
@@ -118,7 +117,7 @@ async def selection_comparison(context: RequestContext, parameters: SelectionPar
     """Compare all attributes except those that the filter names, because they differ by definition."""
     node = parse_search(parameters.q)
     fields = {name: value for name in ("service", "operation", "kind") if (value := getattr(parameters, name))}
-    all_spans = await build_span_filter(context.reader, parameters.range, **fields, environment=parameters.environment)
+    all_spans = await build_span_filter(context.reader, parameters.range, **fields)
     selection = await build_span_filter(context.reader, parameters.range, node, q=parameters.q)
     bound = {**all_spans.parameters, **selection.parameters}
     (sizes,) = await context.reader.rows(sizes_sql(all_spans, selection), bound)

@@ -10,7 +10,7 @@ from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_query.filters.span_filter import build_span_filter
 from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import EnvironmentParameter, RangeParameters
+from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.store_access.reader import Meta, Reader
 from spanhouse_query.store_access.time_range import SENDERS_OF_RANGE, range_parameters
 from spanhouse_query.traces.attribute_sample import query_sample
@@ -44,7 +44,6 @@ ORDER BY ts DESC
 
 class SlowCodeParameters(RangeParameters):
     service: str | None = Field(None, description="Service of the spans.")
-    environment: EnvironmentParameter = None
     q: str | None = Field(None, description="Filter for the spans.")
 
 
@@ -90,9 +89,7 @@ async def slow_code(context: RequestContext, parameters: SlowCodeParameters) -> 
 
 async def _read_spans(reader: Reader, parameters: SlowCodeParameters) -> list[dict[str, Any]]:
     """Return the latest spans with stacks. No span is read if the service ran without the sampler."""
-    where = await build_span_filter(
-        reader, parameters.range, q=parameters.q, service=parameters.service, environment=parameters.environment
-    )
+    where = await build_span_filter(reader, parameters.range, q=parameters.q, service=parameters.service)
     samplers = await reader.rows(_THRESHOLDS_SQL, range_parameters(parameters.range), service=parameters.service or "")
     if not samplers:
         return []

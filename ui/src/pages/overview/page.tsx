@@ -8,7 +8,6 @@ import { lazy } from "../../components/lazy";
 import { Placeholder, PlaceholderRows } from "../../components/placeholder";
 import { ErrorNotice, QueryContent } from "../../components/query-content";
 import { plural } from "../../format";
-import { environment } from "../../state/environment";
 import { link } from "../../state/location";
 import { isLive } from "../../state/range";
 import { useAlertQuery } from "../alerts/requests";
@@ -81,8 +80,7 @@ function Overview({ list }: { list: QueryResult<Services> }) {
   const withIncident = new Set(incidents.flatMap(incidentNodes));
   const showsChange = changed.length > 0 && !query.isLoading && !changed.some(({ service }) => withIncident.has(service));
   const count = (bySeverity: Record<string, number> = {}) => Object.values(bySeverity).reduce((sum, own) => sum + own, 0);
-  // The summary counts the present incidents of all environments.
-  const hasSummary = alertSummary.value && isLive.value && !environment.value;
+  const hasSummary = alertSummary.value && isLive.value;
   const { title, detail, tone } = writeHeadline({
     unhandled: hasSummary ? count(alertSummary.value?.unhandled) : incidents.filter(needsAttention).length,
     open: hasSummary ? count(alertSummary.value?.incidents) : incidents.filter(({ ended }) => !ended).length,

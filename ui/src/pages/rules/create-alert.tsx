@@ -15,7 +15,7 @@ export function CreateAlert({ panel, close }: { panel: PanelDraft; close: () => 
     case "gauge":
     case "geomap":
     case "table": {
-      const drafts = draftsOfQueries(panel);
+      const drafts = draftsOfQueries(panel, environment.value);
       return <RuleForm initial={drafts[0] ?? NEW_RULE} alternatives={drafts} close={close} />;
     }
     case "analyze": {
@@ -45,7 +45,7 @@ function MetricAlert({ panel, close }: { panel: Partial<PanelOf<"metric">>; clos
   const { data, error } = useQuery<MetricPromqlAnswer>("/api/v1/metrics/promql", parameters, {
     refetchOnUpdate: false,
   });
-  const draft: Draft = { ...NEW_RULE, measure: "promql", name: metric ?? "" };
+  const draft: Draft = { ...NEW_RULE, measure: "promql", name: metric ?? "", environment: environment.value };
   if (!data)
     return error ? (
       <RuleForm initial={draft} note={`Write the query yourself: ${error.detail}.`} close={close} />

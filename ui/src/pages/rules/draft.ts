@@ -70,8 +70,8 @@ export function suggestName({ measure, percentile, service, environment, operati
 
 /** Return the keys for the API, without those that the measure does not use. */
 export function toBody(draft: Draft): object {
-  const { service, environment, operation, percentile, window, query, unit, ...common } = draft;
-  return { ...common, ...(draft.measure === "promql" ? { query, unit } : { service, environment, operation, percentile, window }) };
+  const { service, operation, percentile, window, query, unit, ...common } = draft;
+  return { ...common, ...(draft.measure === "promql" ? { query, unit } : { service, operation, percentile, window }) };
 }
 
 /** Return a round number that the usual values of all series stay clear of. */
@@ -132,7 +132,7 @@ function forEachRequest(draft: Draft): Draft {
 }
 
 /** Return a rule for each query of a chart. */
-export function draftsOfQueries(panel: Extract<PanelDraft, { type: "promql" | "gauge" | "geomap" | "table" }>): Draft[] {
+export function draftsOfQueries(panel: Extract<PanelDraft, { type: "promql" | "gauge" | "geomap" | "table" }>, environment = ""): Draft[] {
   const { title = "", queries = [] } = panel;
   return queries.map(({ expr, legend }, index) => ({
     ...NEW_RULE,
@@ -141,6 +141,7 @@ export function draftsOfQueries(panel: Extract<PanelDraft, { type: "promql" | "g
         ? `${title} (${legend && !legend.includes("{{") ? legend : `query ${index + 1}`})`.trim()
         : title,
     measure: "promql",
+    environment,
     query: expandQuery(expr, TIME_VALUES),
     unit: ("unit" in panel && panel.unit) || "",
   }));

@@ -41,7 +41,7 @@ interface Props {
 export function Preview({ preview, unit, threshold, operator, onValues }: Props) {
   const [period, setPeriod] = useState<string>("24h");
   const query = preview.result?.query;
-  const lines = useLoad(query ? `${period} ${query}` : "", (fetch) => loadLines(preview.result!, period, fetch), {
+  const lines = useLoad(query ? `${period} ${String(preview.result?.group.environment)} ${query}` : "", (fetch) => loadLines(preview.result!, period, fetch), {
     refetchOnUpdate: false,
   });
   useEffect(() => lines.data && onValues?.(lines.data.series), [lines.data]);
@@ -148,8 +148,9 @@ export function CopyYamlButton({ preview: { result, isLoading } }: { preview: Tr
 }
 
 /** Return the series of a query, without the time before its first value. */
-async function loadLines({ query: expr, language }: RulePreviewAnswer, period: string, fetchPath: Fetch) {
-  const fetch = inLanguage(language, fetchPath);
+async function loadLines({ query: expr, language, group }: RulePreviewAnswer, period: string, fetchPath: Fetch) {
+  // The rule has its own environment, whatever the page behind the form shows.
+  const fetch = inLanguage(language, (path, parameters) => fetchPath(path, { ...parameters, environment: String(group.environment ?? "") }));
   const [length, now] = [parseDuration(period), Date.now() / 1000];
   const step = Math.ceil(length / MAX_STEPS / 60) * 60;
   const { times, series } = await queryRange([{ expr, legend: "" }], new Map(), fetch, [now - length, now], step);

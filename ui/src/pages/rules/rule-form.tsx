@@ -202,7 +202,7 @@ function Subject({ draft, set }: PartProps) {
           />
         </span>
       )}
-      {draft.measure !== "promql" && <EnvironmentChoice value={draft.environment} set={(environment) => set({ environment })} />}
+      <EnvironmentChoice value={draft.environment} set={(environment) => set({ environment })} />
     </>
   );
 }

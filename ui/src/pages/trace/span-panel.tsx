@@ -49,7 +49,7 @@ export function SpanPanel({ id, trace, span, records, close, children }: Props) 
         <Fact name="Duration">{formatDuration(span.end - span.start)}</Fact>
         {isStored && (
           <Fact name="Rank">
-            <TypicalLatency trace={trace} span={span} />
+            <TypicalLatency trace={trace} span={span} details={details} />
           </Fact>
         )}
         <Fact name="Start">

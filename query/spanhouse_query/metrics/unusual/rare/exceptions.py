@@ -61,7 +61,7 @@ async def has_new_exception(context: RequestContext, key: Key, failures: Activit
         earlier = await _read_exceptions(context, service, environment, sorted(row["minute"] for row in rows))
         if _count_new_minutes([group for group in groups if group["id"] not in muted], earlier) < MIN_MINUTES:
             return False
-        where = await build_span_filter(context.reader, _cover(minutes), service=service, environment=environment)
+        where = await build_span_filter(context.reader.in_environment(environment), _cover(minutes), service=service)
         (clients,) = await context.reader.rows(_CLIENTS_SQL % (where.sql, _is_in(minutes)), where.parameters)
         return not clients["failed"] == 1 < clients["total"]
     return False
@@ -84,7 +84,7 @@ async def _read_exceptions(
     if not minutes:
         return []
     statement = _EXCEPTIONS_SQL % _is_in(minutes)
-    return await read_groups(context, statement, _cover(minutes), service=service, environment=environment)
+    return await read_groups(context.in_environment(environment), statement, _cover(minutes), service=service)
 
 
 def _cover(minutes: Sequence[int]) -> TimeRange:

@@ -6,7 +6,6 @@ import type { Series } from "../../../components/chart-series";
 import { ErrorNotice, QueryContent } from "../../../components/query-content";
 import { finiteOrNull, groupName, timeAxis } from "../../../components/time-series";
 import { joinConditions } from "../../../filter/conditions";
-import { environmentCondition } from "../../../state/environment";
 import { range, selectTimeRange } from "../../../state/range";
 import { unitFormat } from "../../dashboards/panels/units";
 import { type RuntimeMeasure, SERIES_FILTERS, TOPICS, UNITS } from "./runtime-metrics";
@@ -56,7 +55,7 @@ function RuntimeChart({ title, reading, metric, selection, lineStyle }: Lines & 
     ...range.value,
     ...selection,
     ...{ metric: name, type, unit, monotonic: type === "sum" ? String(metric.monotonic) : undefined },
-    q: joinConditions([selection.q, environmentCondition(), SERIES_FILTERS[name] ?? ""]),
+    q: joinConditions([selection.q, SERIES_FILTERS[name] ?? ""]),
     // The sum of a counter or a histogram is its increase in a step. But .NET and Python send some levels as counters.
     aggregation: reading === "max" ? "max" : "sum",
     over_time: reading ? undefined : "avg",

@@ -3,7 +3,6 @@ import { type Fetch, useLoad } from "../../../api/query";
 import { Chart } from "../../../components/chart";
 import { ErrorNotice } from "../../../components/query-content";
 import { POD_VOLUME, firstValue, toLabels } from "../../../conventions";
-import { environment } from "../../../state/environment";
 import { range, selectTimeRange } from "../../../state/range";
 import { type PromqlSeries, queryRange } from "../../dashboards/panels/promql";
 import { unitFormat } from "../../dashboards/panels/units";
@@ -51,12 +50,8 @@ async function loadCharts({ service, q, isNarrowed, maxLines }: Props, fetch: Fe
   const names = (...columns: number[]) => [
     ...new Set(groups.flatMap(({ keys }) => columns.flatMap((column) => keys[column] ?? []).map(String))),
   ];
-  const variables = { service: [service], environment: [environment.value], hosts: names(0, 1), pods: names(2) };
-  const matchers = [
-    'spanhouse_service="$service"',
-    environment.value && 'spanhouse_environment=~"$environment|"',
-    variables.pods.length > 0 && 'k8s_pod_name=~"$pods|"',
-  ];
+  const variables = { service: [service], hosts: names(0, 1), pods: names(2) };
+  const matchers = ['spanhouse_service="$service"', variables.pods.length > 0 && 'k8s_pod_name=~"$pods|"'];
 
   async function loadChart({ title, unit, expr, isLowWorse }: StorageMeasure) {
     const result = await queryRange([{ expr, legend: "" }], new Map(Object.entries(variables)), fetch);
