@@ -57,7 +57,7 @@ class RequestView(RequestDefinition):
         # This binds all values that the SQL for spans needs too.
         self._rollup_sql = self._build_rollup_sql()
         self._key = hashlib.sha256(
-            repr((self._rollup_sql, self._parameters, roles.has_corrections)).encode()
+            repr((self._rollup_sql, self._parameters, roles.corrected_operations)).encode()
         ).hexdigest()
 
     @classmethod
@@ -89,8 +89,8 @@ class RequestView(RequestDefinition):
         `entry` then says whether a row has requests, `request` has their name, and `errors` has all that failed.
         `timed_spans` and `timed_requests` are the numbers of durations.
         """
-        if self.roles.has_corrections:
-            red = red.with_corrections_applied()
+        if operations := self.roles.corrected_operations:
+            red = red.with_corrections_applied(operations)
         return replace(red, sql=self._rollup_sql.replace("%s", red.sql), parameters=red.parameters | self._parameters)
 
     def of_spans(self, where: SpanFilter, *, only_requests: bool = False) -> SpanFilter:

@@ -161,7 +161,7 @@ GROUP BY start
     rows = await reader.cached_rows(RED_TABLES, sql, **red.parameters)
     spans = {row["start"] * SECOND_NS: row["stored_spans"] for row in rows}
     corrections = (
-        await _count_corrections(reader, parts) if not summary.view or summary.view.roles.has_corrections else {}
+        await _count_corrections(reader, parts) if not summary.view or summary.view.roles.corrected_operations else {}
     )
     periods = (period for period in _list_periods(parts) if period.start in spans)
     return {period: (spans[period.start], corrections.get(period.start, 0)) for period in periods}

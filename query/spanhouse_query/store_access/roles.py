@@ -23,7 +23,7 @@ A further statement judges the methods that may be unmarked streams, if the firs
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from itertools import product
+from itertools import chain, product
 from typing import Any
 
 from spanhouse_calls.unmarked_streams import MAY_BE_STREAM, unmarked_streams_sql
@@ -35,6 +35,7 @@ from spanhouse_query.store_access.time_range import MAX_STORED_TIME, TimeRange
 
 NEVER = (1 << 32) - 1
 """A time in unix seconds that is later than all others."""
+OPERATION_HASH = "cityHash64(service, operation)"
 
 # Built-in rules look back two days. All ranges within these days share their roles, and so their cached summaries.
 _RECENT = 3 * DAY_NS
@@ -65,7 +66,7 @@ SELECT
     {_first_days("class = 'library'")} AS library_days,
     {_first_days("class IN ('request', 'stream')")} AS request_days,
     {_first_days(_IS_FROM_SIDECAR)} AS server_days,
-    max(corrections) > 0 AS has_corrections,
+    groupUniqArrayIf({OPERATION_HASH}, corrections > 0) AS corrected,
     max(class IN ('request', 'stream', 'library') AND workload = '') AS has_own_requests,
     max(class = 'stream') AS has_streams,
     max({MAY_BE_STREAM}) AS has_long_calls,
@@ -87,7 +88,7 @@ class Roles:
     libraries_until: the services whose library calls are requests, with the time at which they got others.
     unmarked_streams: the services and RPC methods that are streams, although their spans do not say so.
     over_budget: the services that had more span names than their budget.
-    has_corrections: whether the rollups have rows that take back earlier ones.
+    corrected_operations: OPERATION_HASH of those with rows that take back earlier ones.
     """
 
     workloads: Mapping[str, str]
@@ -96,7 +97,7 @@ class Roles:
     unmarked_streams: Sequence[tuple[str, str]]
     over_budget: frozenset[str]
     has_streams: bool
-    has_corrections: bool
+    corrected_operations: Sequence[int]
 
     def is_sidecar(self, service: str) -> bool:
         """Return whether only a sidecar has this name."""
@@ -165,7 +166,7 @@ def _find_roles(services: Mapping[str, _Row], streams: Sequence[_Row]) -> Roles:
         unmarked_streams=[(row["service"], row["operation"]) for row in streams],
         over_budget=frozenset(name for name, row in services.items() if row["is_over_budget"]),
         has_streams=bool(streams) or any(row["has_streams"] for row in services.values()),
-        has_corrections=any(row["has_corrections"] for row in services.values()),
+        corrected_operations=sorted(chain.from_iterable(row["corrected"] for row in services.values())),
     )
 
 
