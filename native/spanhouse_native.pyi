@@ -53,7 +53,7 @@ def convert_traces(
     retention: in seconds, by default 30 days. Older spans get only rows in `important_spans` and `trace_index`.
     """
 
-_Verdict = tuple[int, int, int, int, int, int, bytes]
+_Verdict = tuple[int, int, int, int, int, int, int, int, bytes]
 
 def correct_traces(
     tenant: str, rows: bytes, environments: dict[int, bytes], budgets: NameBudgets
@@ -61,7 +61,8 @@ def correct_traces(
     """Judge the stored spans of whole traces again. Return the rows that change, and the blocks for each shard.
 
     A row has its key, its `ts`, its old verdict, and the new one or None if it is a copy. A verdict has the columns
-    `marks`, `sides`, `class`, `entry_type`, `counting`, `seeks` and `request`. The blocks correct the other tables.
+    `marks`, `sides`, `class`, `entry_type`, `counting`, `seeks`, `span_id` and `parent_span_id` as numbers, and
+    `request`. The blocks correct the other tables.
 
     rows: as `spanhouse_collector.corrections.reading` selects them. environments: by the id of a resource.
     """
@@ -104,6 +105,9 @@ def read_spans(segment: bytes) -> tuple[list[tuple[int, str, _Attributes, int, s
 
     A resource has its id, service, attributes, the number of dropped attributes, and its schema URL.
     """
+
+def derive_server_id(shared_id: bytes, service: str, start: int) -> bytes:
+    """Return the id of the server side of a span that shares its id with its client. start: in microseconds."""
 
 def has_request_failed(attributes: dict[str, str]) -> bool:
     """Return whether a SERVER span without a status has failed if it has these attributes."""

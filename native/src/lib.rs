@@ -130,6 +130,11 @@ fn read_spans(py: Python, segment: &[u8]) -> PyResult<(Vec<traces::ResourceRow>,
 }
 
 #[pyfunction]
+fn derive_server_id(shared_id: &[u8], service: &str, start: u64) -> [u8; 8] {
+    traces::derive_server_id(shared_id, service.as_bytes(), start)
+}
+
+#[pyfunction]
 fn has_request_failed(attributes: HashMap<String, String>) -> bool {
     let items =
         attributes.iter().map(|(key, text)| Attribute { key: key.as_bytes(), value: Value::String(text.as_bytes()) });
@@ -255,8 +260,8 @@ mod spanhouse_native {
     #[pymodule_export]
     use super::{
         ItemCounts, NameBudgets, SeriesLimits, TraceCounts, check_logs, check_metrics, check_traces, convert_logs,
-        convert_metrics, convert_traces, correct_traces, has_request_failed, is_rejection, list_conventions, name_code,
-        read_spans, simplify_route,
+        convert_metrics, convert_traces, correct_traces, derive_server_id, has_request_failed, is_rejection,
+        list_conventions, name_code, read_spans, simplify_route,
     };
 
     #[pymodule_export]

@@ -58,6 +58,9 @@ class Tenants:
     def __init__(self, store, directory):
         self._store, self._directory, self._prefix = store, directory, secrets.token_hex(4)
 
+    def name(self, tenant):
+        return self._prefix + tenant
+
     def send(self, tenant, *batches, received_at=None):
         for spans in batches:
             body, path = request(group_by_service(spans)).SerializeToString(), self._directory / secrets.token_hex(8)

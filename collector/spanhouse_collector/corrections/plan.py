@@ -17,11 +17,12 @@ from spanhouse_storage.ingest.native import Blocks
 from spanhouse_storage.sql import literal
 
 ROW_KEY = (
-    "cityHash64(arrived, trace_id, span_id, counting, seeks, marks, sides, toInt8(class), toInt8(entry_type), request)"
+    "cityHash64(arrived, trace_id, span_id, parent_span_id, "
+    "counting, seeks, marks, sides, toInt8(class), toInt8(entry_type), request)"
 )
 """Identifies a row of `spans_v2` with its present verdict."""
 
-# The columns of a verdict that are numbers, with their types. `request` follows them.
+# The columns of a verdict that are numbers, with their types. The ids and `request` follow them.
 _NUMBERS = {
     "marks": "UInt8",
     "sides": "UInt8",
@@ -30,11 +31,12 @@ _NUMBERS = {
     "counting": "UInt32",
     "seeks": "UInt16",
 }
-_ROW_BYTES = 140  # in a statement, without the name of its request
+_IDS = ("span_id", "parent_span_id")
+_ROW_BYTES = 200  # in a statement, without the name of its request
 _MAX_BYTES = 16_000_000
 _MAX_CLUSTER_BYTES = 1_000_000  # a node of Keeper holds 1 MiB
 
-type _Verdict = tuple[int, int, int, int, int, int, bytes]
+type _Verdict = tuple[int, int, int, int, int, int, int, int, bytes]
 
 
 class _Change(NamedTuple):
@@ -101,7 +103,10 @@ def _assign(rows: Sequence[_Change]) -> Iterator[str]:
     for position, (column, type_) in enumerate(_NUMBERS.items()):
         if values := _list_changes(rows, position):
             yield f"{column} = {_look_up(values, type_, f'to{type_}({column})')}"
-    if names := _list_changes(rows, len(_NUMBERS)):
+    for position, column in enumerate(_IDS, len(_NUMBERS)):
+        if values := _list_changes(rows, position):
+            yield f"{column} = reinterpretAsFixedString({_look_up(values, 'UInt64', f'reinterpretAsUInt64({column})')})"
+    if names := _list_changes(rows, -1):
         numbers = {name: number for number, name in enumerate(set(names.values()), 1)}
         number = _look_up({key: numbers[name] for key, name in names.items()}, "UInt32", "toUInt32(0)")
         texts = [name.hex() for name in numbers]  # one literal, because a statement may have only so many calls

@@ -22,7 +22,7 @@ _SHORTENED = "arrayZip(mapKeys({0}), arrayMap(value -> substring(value, 1, 1024)
 _SPANS = Template(f"""
 SELECT {ROW_KEY}, toUInt16(greatest(shardNum(), 1) - 1), arrived, resource_id, service, scope_name, adjusted_count,
     marks, sides, class, entry_type, toUInt32(if($is_context, 0, counting)), seeks, request,
-    trace_id, span_id, parent_span_id, ts, toUnixTimestamp64Nano(ts) + clock_offset, duration, name, kind, flags,
+    span_id, parent_span_id, trace_id, ts, toUnixTimestamp64Nano(ts) + clock_offset, duration, name, kind, flags,
     workload, status, attribute_types, {_SHORTENED("attributes")},
     arrayMap(e -> (e.time, e.name, e.attribute_types, {_SHORTENED("e.attributes")}), events),
     arrayMap(l -> (l.flags, l.trace_id, l.span_id), links)

@@ -29,9 +29,21 @@ _ID = "reinterpretAsUInt64(span_id)"
 # Grouping by the id alone is much faster, and usually leaves nothing.
 _REPEATED_IDS = f"SELECT {_ID} AS id FROM spans_v2 AS s WHERE $spans AND id {IN_SLICE} GROUP BY id HAVING count() > 1"
 _ANY_REPEATED_ID = Template(f"{_REPEATED_IDS} LIMIT 1")
+# In Zipkin, a client can also have the id of its server.
 _COPIES = Template(f"""
 SELECT DISTINCT tenant, trace_id FROM spans_v2 AS s WHERE $spans AND {_ID} IN ({_REPEATED_IDS})
-GROUP BY tenant, trace_id, span_id, parent_span_id, service, kind, duration
+GROUP BY tenant, trace_id, span_id
+HAVING min(arrived) < max(arrived) AND max($is_new) AND (count() > uniqExact(service, kind, duration)
+    OR max(kind IN ('client', 'producer')) AND max(kind IN ('server', 'consumer')))
+""")
+_PARENT_IN_SERVICE = "cityHash64(tenant, trace_id, parent_span_id, service)"
+# Beside a server with a derived id, these are its children, and further servers that may take some of them.
+_SHARED_CHILDREN = Template(f"""
+SELECT DISTINCT tenant, trace_id FROM spans_v2 AS s
+WHERE $spans AND parent_span_id != span_id AND {_PARENT_IN_SERVICE} IN (
+    SELECT {_PARENT_IN_SERVICE} AS key FROM spans_v2 AS s
+    WHERE $spans AND {Seeks.SHARED_CHILDREN.sql()} AND key {IN_SLICE})
+GROUP BY tenant, trace_id, parent_span_id, service
 HAVING min(arrived) < max(arrived) AND max($is_new)
 """)
 _KEY = "bitXor(cityHash64(tenant), cityHash64(trace_id, {}))".format
@@ -76,7 +88,7 @@ class RelativeSearch(SpanSearch):
         near = f"ts >= toDateTime({since}, 'UTC') AND ts < toDateTime64({until}, 9, 'UTC')"
         seeks = {minute: bits for minute, bits in new.recent_seeks.items() if min(new.timely) <= minute < until}
         rows = await self._join(near, seeks, has_settled=new.has_settled)
-        related = _select_traces(rows, "has_relative") | await self._find_copies(in_minutes(new.timely), new.is_new)
+        related = _select_traces(rows, "has_relative") | await self._find_by_ids(near, seeks, new.is_new)
         return related, _select_traces(rows, "lacks_parent")
 
     async def _find_far(self, new: NewSpans, orphaned: Collection[Trace], reader: ExtentReader) -> set[Trace]:
@@ -90,15 +102,17 @@ class RelativeSearch(SpanSearch):
             return set()
         minutes, traces = minutes_of(extents.values()), in_traces(extents)
         seeks = await self._read_seeks(minutes)
-        with_copies = minutes & (new.minutes | seeking(seeks, Seeks.DISTANT_COPIES))
-        copies = await self._find_copies(f"{in_minutes(with_copies)} AND {traces}", new.is_new)
-        rows = await self._join(f"{in_minutes(minutes)} AND {traces}", seeks)
-        return copies | _select_traces(rows, "has_relative")
+        spans = f"{in_minutes(minutes)} AND {traces}"
+        rows = await self._join(spans, seeks)
+        return _select_traces(rows, "has_relative") | await self._find_by_ids(spans, seeks, new.is_new)
 
-    async def _find_copies(self, spans: str, is_new: str) -> set[Trace]:
-        if not await self._select(_ANY_REPEATED_ID.substitute(spans=spans)):
-            return set()
-        rows = await self._select(_COPIES.substitute(spans=spans, is_new=is_new))
+    async def _find_by_ids(self, spans: str, seeks: Mapping[int, Seeks], is_new: str) -> set[Trace]:
+        """Return the traces with a copy, or with shared ids that are not linked yet."""
+        rows = []
+        if await self._select(_ANY_REPEATED_ID.substitute(spans=spans)):
+            rows += await self._select(_COPIES.substitute(spans=spans, is_new=is_new))
+        if seeking(seeks, Seeks.SHARED_CHILDREN):
+            rows += await self._select(_SHARED_CHILDREN.substitute(spans=spans, is_new=is_new))
         return {Trace(row["tenant"], row["trace_id"]) for row in rows}
 
     async def _join(self, spans: str, seeks: Mapping[int, Seeks], has_settled: str = "false") -> list[dict[str, Any]]:

@@ -27,7 +27,7 @@ class Seeks(IntFlag):
     MESSAGES = 128
     SERVERS_NEARBY = 256
     TRANSPORT = 512
-    DISTANT_COPIES = 1024
+    SHARED_CHILDREN = 1024
 
     def sql(self) -> str:
         """Return the condition that a span has one of these bits."""

@@ -20,12 +20,10 @@ from spanhouse_collector.transports.zipkin_otlp import ScopeKey, convert_content
 from spanhouse_collector.transports.zipkin_records import (
     MAX_SPANS_PER_ID,
     Header,
-    KnownSpan,
     RecentSpans,
     SpanKey,
     assign_ids,
     find_main_record,
-    find_parent_id,
 )
 from spanhouse_collector.transports.zipkin_span import Endpoint, ZipkinSpan, merge_records
 
@@ -92,8 +90,7 @@ class _Request:
         self._recent, self._tenant = recent, tenant
         self._records = _merge_by_span(records)
         self._keys = {record.key for record in self._records if not _is_part(record.header)}
-        self._clients = {record.key for record in self._records if record.header.is_caller}
-        self._spans: dict[SpanKey, list[KnownSpan]] = {}
+        self._spans: dict[SpanKey, list[Header]] = {}
 
     def convert(self) -> Iterator[tuple[ScopeKey, bytes]]:
         """Yield the serialized OTLP spans with their scopes."""
@@ -103,44 +100,40 @@ class _Request:
         for key, spans in self._spans.items():
             self._recent.put(self._tenant, key, spans)
 
-    def _find(self, key: SpanKey) -> Sequence[KnownSpan]:
+    def _find(self, key: SpanKey) -> Sequence[Header]:
         return self._spans.get(key) or self._recent.get(self._tenant, key)
 
     def _register(self, record: _Record) -> tuple[bytes, bytes] | None:
         """Return the id and the parent id of a span in OTLP, or None for a part of a span from another request."""
         header, (trace_id, span_id) = record.header, record.key
-        earlier = [span.header for span in self._recent.get(self._tenant, record.key)]
+        earlier = self._recent.get(self._tenant, record.key)
         is_repeated = header in earlier
         candidates = [] if is_repeated else [other for other in earlier if other.kind or not header.kind]
         if _is_part(header) or find_main_record(header, candidates) is not None:
             return None
-        has_client = record.key in self._clients or any(other.is_caller for other in earlier)
         has_parent = (trace_id, record.parent_id) in self._keys
-        ids = assign_ids(span_id, record.parent_id, header, has_client=has_client, has_parent=has_parent)
-        span, spans = KnownSpan(header, ids[0]), self._find(record.key)
+        ids = assign_ids(span_id, record.parent_id, header, has_parent=has_parent)
+        spans = self._find(record.key)
         if span_id and not is_repeated and len(spans) < MAX_SPANS_PER_ID:
-            self._spans[record.key] = [*spans, span]
+            self._spans[record.key] = [*spans, header]
         if header.timestamp:
-            self._spans.setdefault((trace_id, b""), [span])
+            self._spans.setdefault((trace_id, b""), [header])
         return ids
 
     def _convert_span(self, record: _Record, span_id: bytes, parent_id: bytes) -> tuple[ScopeKey, bytes]:
-        trace_id = record.key[0]
-        if parent_id and span_id == record.key[1]:
-            parent_id = find_parent_id(parent_id, record.header, self._find((trace_id, parent_id)))
-        ids = Span(trace_id=trace_id, span_id=span_id, parent_span_id=parent_id)
+        ids = Span(trace_id=record.key[0], span_id=span_id, parent_span_id=parent_id)
         return record.scope, ids.SerializeToString() + record.content
 
     def _convert_part(self, record: _Record) -> tuple[ScopeKey, bytes]:
         """Give a part the service and the start of its span, or else a time within its trace, as far as known."""
         trace_id, span_id = record.key
         part = _load(record)
-        headers = [span.header for span in self._find(record.key)]
+        headers = self._find(record.key)
         index = find_main_record(record.header, headers)
         if index is not None:
             main = Endpoint.model_construct(serviceName=headers[index].service)
             part = merge_records([part, ZipkinSpan.model_construct(localEndpoint=main)])
-        in_trace = next((span.header.timestamp for span in self._find((trace_id, b""))), 0)
+        in_trace = next((span.timestamp for span in self._find((trace_id, b""))), 0)
         start = (index is not None and headers[index].timestamp) or part.start or in_trace
         scope, content = convert_content(part)
         span = Span.FromString(content)
@@ -154,10 +147,8 @@ class _Request:
     def _find_local_parent(self, record: _Record) -> bytes | None:
         """Return the id of a part's parent if it is in the same service. The part's own span may never arrive."""
         candidates = self._find((record.key[0], record.parent_id)) if record.parent_id else ()
-        in_service = [span for span in candidates if span.header.service == record.header.service]
-        if not in_service or record.header.duration:
-            return None
-        return find_parent_id(record.parent_id, record.header, in_service)
+        is_in_service = any(span.service == record.header.service for span in candidates)
+        return record.parent_id if is_in_service and not record.header.duration else None
 
 
 def _is_part(header: Header) -> bool:

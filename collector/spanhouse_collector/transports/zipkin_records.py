@@ -7,7 +7,7 @@ meaning only together with the other records of its id, which may be in other re
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
-from spanhouse_storage.semantics.shared_spans import derive_server_id
+lazy from spanhouse_native import derive_server_id
 
 type SpanKey = tuple[bytes, bytes]
 """Trace id and span id. An empty span id stands for any span of the trace."""
@@ -15,7 +15,7 @@ type SpanKey = tuple[bytes, bytes]
 MAX_SPANS_PER_ID = 32
 """Number of spans with one id that a record is compared with."""
 _GENERATION_SIZE = 20_000
-_CALLERS, _CALLEES = ("CLIENT", "PRODUCER"), ("SERVER", "CONSUMER")
+_CALLERS = ("CLIENT", "PRODUCER")
 
 
 class Header(NamedTuple):
@@ -34,10 +34,6 @@ class Header(NamedTuple):
     def is_caller(self) -> bool:
         return self.kind in _CALLERS
 
-    @property
-    def may_share_id(self) -> bool:
-        return self.is_shared or self.kind in _CALLEES
-
     def matches(self, other: Header) -> bool:
         """Return whether two records can describe the same span."""
         if any(mine and theirs and mine != theirs for mine, theirs in zip(self[:5], other[:5], strict=True)):
@@ -47,29 +43,19 @@ class Header(NamedTuple):
         are_complete = self.timestamp and self.duration and other.timestamp and other.duration
         return not are_complete or self.timestamp == other.timestamp
 
-    def same_host(self, other: Header) -> bool:
-        return not any(mine and theirs and mine != theirs for mine, theirs in zip(self[:3], other[:3], strict=True))
-
-
-class KnownSpan(NamedTuple):
-    """A span that was converted. stored_id: its id in OTLP."""
-
-    header: Header
-    stored_id: bytes
-
 
 class RecentSpans:
     """The spans of the latest requests. Threads may share it: at worst, a race makes it forget some spans."""
 
     def __init__(self) -> None:
-        self._current: dict[tuple[str, SpanKey], Sequence[KnownSpan]] = {}
-        self._previous: dict[tuple[str, SpanKey], Sequence[KnownSpan]] = {}
+        self._current: dict[tuple[str, SpanKey], Sequence[Header]] = {}
+        self._previous: dict[tuple[str, SpanKey], Sequence[Header]] = {}
 
-    def get(self, tenant: str, key: SpanKey) -> Sequence[KnownSpan]:
+    def get(self, tenant: str, key: SpanKey) -> Sequence[Header]:
         return self._current.get((tenant, key)) or self._previous.get((tenant, key), ())
 
-    def put(self, tenant: str, key: SpanKey, spans: Sequence[KnownSpan]) -> None:
-        if any(sum(map(len, span.header[:3])) > 512 for span in spans):  # bounds the memory
+    def put(self, tenant: str, key: SpanKey, spans: Sequence[Header]) -> None:
+        if any(sum(map(len, span[:3])) > 512 for span in spans):  # bounds the memory
             return
         if len(self._current) >= _GENERATION_SIZE:
             self._previous, self._current = self._current, {}
@@ -82,23 +68,13 @@ def find_main_record(record: Header, candidates: Iterable[Header]) -> int | None
     return min(matches)[1] if matches else None
 
 
-def assign_ids(
-    span_id: bytes, parent_id: bytes, header: Header, *, has_client: bool, has_parent: bool
-) -> tuple[bytes, bytes]:
-    """Return the id and the parent id of a span in OTLP. The server side of a shared id becomes a child of the client.
+def assign_ids(span_id: bytes, parent_id: bytes, header: Header, *, has_parent: bool) -> tuple[bytes, bytes]:
+    """Return the id and the parent id of a span in OTLP.
 
-    has_client: whether a CLIENT or PRODUCER span with the same id is known.
-    has_parent: whether the parent is in the same request. A client is sent before its parent or with it.
+    A server is sent before its client, so the store could only link both by a correction. If the client is likely to
+    follow, the server gets its final ids here. has_parent: whether the parent is in the same request. A client is sent
+    before its parent or with it.
     """
-    expects_client = header.is_shared and parent_id and not has_parent
-    if (has_client and header.may_share_id) or expects_client:
+    if header.is_shared and parent_id and not has_parent:
         return derive_server_id(span_id, header.service, header.timestamp), span_id
     return span_id, parent_id
-
-
-def find_parent_id(parent_id: bytes, child: Header, candidates: Sequence[KnownSpan]) -> bytes:
-    """Return the id of a span's parent in OTLP: that of the server side, if the span is on its host."""
-    servers = [span for span in candidates if span.stored_id != parent_id and span.header.same_host(child)]
-    if not servers:
-        return parent_id
-    return min(servers, key=lambda span: (span.header.timestamp > child.timestamp, -span.header.timestamp)).stored_id

@@ -10,6 +10,7 @@ use foldhash::quality::RandomState;
 use foldhash::{HashMap, HashSet};
 
 use super::decoding::read_content;
+use super::shared_ids::link_shared_ids;
 use super::span::{Content, Header, Kind};
 use crate::attributes::{Attributes, stored};
 use crate::error::Result;
@@ -19,7 +20,7 @@ const BACKEND_KEYS: [&[u8]; 3] = [b"jaeger.warnings", b"@jaeger@warnings", b"int
 
 /// Keeps one of the copies of each span, and numbers the remaining spans that have equal ids.
 pub fn remove_copies(headers: &mut Vec<Header>) -> Result<()> {
-    let shared = find_shared_ids(headers);
+    let shared = link_and_find_shared_ids(headers);
     if shared.is_empty() {
         return Ok(());
     }
@@ -35,8 +36,14 @@ pub fn remove_copies(headers: &mut Vec<Header>) -> Result<()> {
     Ok(())
 }
 
+/// Links the ids that clients share with their servers. Returns the positions of the spans that still share theirs.
+pub fn link_and_find_shared_ids(headers: &mut [Header]) -> Vec<usize> {
+    let shared = find_shared_ids(headers);
+    if link_shared_ids(headers, &shared) { find_shared_ids(headers) } else { shared }
+}
+
 /// Returns the positions of the spans whose ids another one has too. Most segments have none.
-pub fn find_shared_ids(headers: &[Header]) -> Vec<usize> {
+fn find_shared_ids(headers: &[Header]) -> Vec<usize> {
     let hasher = RandomState::default();
     let hash_ids = |span: &Header| hasher.hash_one((span.trace_id, span.span_id));
     let mut ids = HashSet::with_capacity_and_hasher(headers.len(), Default::default());

@@ -17,10 +17,11 @@ use super::arrivals::Arrivals;
 use super::budget::Budgets;
 use super::calls::sides;
 use super::conversion::sort;
-use super::copies::{find_copies, find_shared_ids};
+use super::copies::{find_copies, link_and_find_shared_ids};
 use super::counting::Counting;
 use super::decoding::read_content;
 use super::entries::Entry;
+use super::loose_ends::seeks;
 use super::overrides::Overrides;
 use super::red::Red;
 use super::relations::Relations;
@@ -34,8 +35,8 @@ use crate::frames::{Frame, start_of_minute};
 use crate::resources::Resource;
 use crate::scopes::Scope;
 
-/// The fields of `Verdict`.
-type Columns = (u8, u8, u8, u8, u32, u16, Vec<u8>);
+/// The fields of `Verdict`, with ids as numbers.
+type Columns = (u8, u8, u8, u8, u32, u16, u64, u64, Vec<u8>);
 /// The key of a row, its `ts`, its columns, and the new ones unless it is deleted.
 pub type Change = (u64, i64, Columns, Option<Columns>);
 
@@ -52,11 +53,12 @@ pub fn correct(
     rows.sort_by_key(|row| row.arrived);
     let resources = Vec::from_iter(rows.iter().map(|row| resource_of(row, tenant, environments)));
     let scopes = Vec::from_iter(rows.iter().zip(&resources).map(|(row, resource)| scope_of(row, resource)));
-    let all_headers = Vec::from_iter(rows.iter().zip(&scopes).map(|(row, scope)| row.header(scope)));
+    let mut all_headers = Vec::from_iter(rows.iter().zip(&scopes).map(|(row, scope)| row.header(scope)));
     let fixed = find_fixed_rows(&rows, environments);
     let must_stay = |row: usize| fixed[row];
 
-    let copies = find_copies(&all_headers, &find_shared_ids(&all_headers), must_stay)?;
+    let shared = link_and_find_shared_ids(&mut all_headers);
+    let copies = find_copies(&all_headers, &shared, must_stay)?;
     // What a span seeks depends on its segment. The span that stays goes on seeking for its copies.
     let mut seeks = Vec::from_iter(rows.iter().map(|row| row.verdict.seeks));
     copies.iter().for_each(|(&copy, &original)| seeks[original] |= rows[copy].verdict.seeks);
@@ -139,8 +141,10 @@ fn new_verdict<'a>(stored: Verdict, judged: &'a Span, budgets: &mut Budgets) -> 
         class: judged.class,
         entry_type: judged.entry.entry_type,
         counting: counting.encode(),
-        seeks: stored.seeks,
+        seeks: stored.seeks | judged.entry.seeks & seeks::SHARED_CHILDREN,
         request: &judged.request,
+        span_id: judged.header.span_id,
+        parent_id: judged.header.parent_id,
     }
 }
 
@@ -149,6 +153,7 @@ fn span_with<'a>(verdict: Verdict, row: &StoredSpan, header: Header<'a>) -> Resu
     let Counting { has_nested_error_status, names, .. } = Counting::decode(verdict.counting);
     let entry =
         Entry { entry_type: verdict.entry_type, has_nested_error_status, seeks: verdict.seeks, ..Entry::default() };
+    let header = Header { span_id: verdict.span_id, parent_id: verdict.parent_id, ..header };
     let mut span =
         Span::new(header, read_content(header.message, Attributes::default())?, entry, &Overrides::default());
     (span.marks, span.call.sides, span.class) = (verdict.marks, verdict.sides, verdict.class);
@@ -157,8 +162,9 @@ fn span_with<'a>(verdict: Verdict, row: &StoredSpan, header: Header<'a>) -> Resu
 }
 
 fn columns_of(verdict: Verdict) -> Columns {
-    let Verdict { marks, sides, class, entry_type, counting, seeks, request } = verdict;
-    (marks, sides, class as u8, entry_type as u8, counting, seeks, request.to_vec())
+    let Verdict { marks, sides, class, entry_type, counting, seeks, request, span_id, parent_id } = verdict;
+    let [span_id, parent_id] = [span_id, parent_id].map(u64::from_le_bytes);
+    (marks, sides, class as u8, entry_type as u8, counting, seeks, span_id, parent_id, request.to_vec())
 }
 
 fn resource_of<'a>(row: &StoredSpan<'a>, tenant: &'a [u8], environments: &'a HashMap<u64, Vec<u8>>) -> Resource<'a> {

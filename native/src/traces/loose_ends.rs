@@ -14,6 +14,7 @@
 
 use super::entries::{Entry, EntryType, MAX_ANCESTORS, speaks_protocol};
 use super::parents::Parents;
+use super::shared_ids::has_derived_id;
 use super::span::{Header, Kind, Span};
 
 /// Bits of the column `seeks`.
@@ -38,8 +39,8 @@ pub mod seeks {
     pub const SERVERS_NEARBY: u16 = 256;
     /// The same, if its segment has no such request.
     pub const TRANSPORT: u16 = 512;
-    /// Its copies can count in any minute, because it counts at its arrival.
-    pub const DISTANT_COPIES: u16 = 1024;
+    /// Its children that still have the id which it shared with its client as their parent (shared_ids.rs).
+    pub const SHARED_CHILDREN: u16 = 1024;
 }
 
 /// Notes what spans seek by their kinds and parents. The rules that decode spans note the rest.
@@ -66,7 +67,7 @@ pub fn seek_ancestors<'a>(span: &Header<'a>, further_bits: u16, entries: &mut [E
     }
 }
 
-/// Returns what a span seeks by its outcome and its times.
+/// Returns what a span seeks by its outcome, its times and its id.
 pub fn seeks_by_content<'a>(span: &Span<'a>, parents: &Parents<'a>) -> u16 {
     let header = &span.header;
     let may_fail_receipt =
@@ -74,7 +75,7 @@ pub fn seeks_by_content<'a>(span: &Span<'a>, parents: &Parents<'a>) -> u16 {
     let counts_at_arrival = header.ts == header.scope.resource.frame.received_at;
     seeks_if(seeks::RECEIPT | seeks::OLD_PARENT, may_fail_receipt)
         | seeks_if(seeks::DISTANT, span.is_long() || counts_at_arrival)
-        | seeks_if(seeks::DISTANT_COPIES, counts_at_arrival)
+        | seeks_if(seeks::SHARED_CHILDREN, has_derived_id(header))
 }
 
 pub fn seeks_if(bits: u16, condition: bool) -> u16 {

@@ -22,6 +22,8 @@ pub struct Verdict<'a> {
     pub counting: u32,
     pub seeks: u16,
     pub request: &'a [u8],
+    pub span_id: SpanId,
+    pub parent_id: SpanId,
 }
 
 pub struct StoredSpan<'a> {
@@ -35,7 +37,7 @@ pub struct StoredSpan<'a> {
     pub scope_name: &'a [u8],
     pub adjusted_count: f64,
     pub verdict: Verdict<'a>,
-    ids: (TraceId, SpanId, SpanId),
+    trace_id: TraceId,
     ts: i64,
     start: u64,
     duration: u64,
@@ -50,14 +52,13 @@ pub struct StoredSpan<'a> {
 
 impl<'a> StoredSpan<'a> {
     pub fn header(&'a self, scope: &'a Scope<'a>) -> Header<'a> {
-        let (Counting { role, twins, .. }, (trace_id, span_id, parent_id)) =
-            (Counting::decode(self.verdict.counting), self.ids);
+        let Counting { role, twins, .. } = Counting::decode(self.verdict.counting);
         Header {
             scope,
             message: &self.message,
-            trace_id,
-            span_id,
-            parent_id,
+            trace_id: self.trace_id,
+            span_id: self.verdict.span_id,
+            parent_id: self.verdict.parent_id,
             ts: self.ts,
             is_archived: false,
             start: self.start,
@@ -89,7 +90,7 @@ fn read_span<'a>(row: &mut Reader<'a>) -> Result<StoredSpan<'a>> {
         scope_name: row.delimited()?,
         adjusted_count: f64::from_le_bytes(row.array()?),
         verdict: read_verdict(row)?,
-        ids: (row.array()?, row.array()?, row.array()?),
+        trace_id: row.array()?,
         ts: i64::from_le_bytes(row.array()?),
         start: u64::from_le_bytes(row.array()?),
         duration: u64::from_le_bytes(row.array()?),
@@ -130,6 +131,8 @@ fn read_verdict<'a>(row: &mut Reader<'a>) -> Result<Verdict<'a>> {
         counting: u32::from_le_bytes(row.array()?),
         seeks: u16::from_le_bytes(row.array()?),
         request: row.delimited()?,
+        span_id: row.array()?,
+        parent_id: row.array()?,
     })
 }
 

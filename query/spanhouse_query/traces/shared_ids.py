@@ -1,10 +1,10 @@
 """Relations between stored spans that had the same id in Zipkin.
 
-The collector resolves them within a request. These remain if the spans arrive in separate requests:
+A part of a span that arrives in another request is an INTERNAL span with the same id, which is its own parent or has no
+duration. Spans from before schema 43, archived spans, and spans that wait for a correction can also be unlinked:
 
-- A part of a span is an INTERNAL span with the same id that is its own parent or has no duration.
 - The children of a shared server span refer to the id that it shares with its client.
-- A server span has the id of its client, if nothing told the collector that there is a client.
+- A server span has the id of its client.
 
 Copies of a span have equal ids too, until a correction deletes them.
 """
@@ -13,9 +13,9 @@ from collections import defaultdict
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from spanhouse_storage.semantics.shared_spans import SERVER_ID_PREFIX, derive_server_id
+lazy from spanhouse_native import derive_server_id
 
-_PREFIX = SERVER_ID_PREFIX.hex()
+_PREFIX = "5e7be7"  # of derived ids, as in native/src/traces/shared_ids.rs
 _MAX_SPANS_PER_ID = 32
 
 HAS_SHARED_IDS = f"count() > uniqExact(trace_id, span_id) OR max(startsWith(span_id, unhex('{_PREFIX}')))"
