@@ -6,7 +6,7 @@ The environments of both versions import this module, so it needs only what all 
 from __future__ import annotations
 
 from spanhouse_storage import Store
-from spanhouse_storage.engine.write_counts import WRITE_COUNTS
+from spanhouse_storage.engine.write_counts import WRITE_COUNTS, BlockContents
 
 PREFIX = "copy"
 """The start of the name of each simulated system. Copies insert their number after it."""
@@ -52,7 +52,7 @@ def copy_rollups(store: Store, table: str, copies: int, since: int, until: int) 
 
 def copy_minutes(store: Store, copies: int, since: int, until: int) -> None:
     # A collector declares its minutes too. Otherwise, the rules would take each insert for an import of history.
-    with WRITE_COUNTS.inserting_red_block(range(since, until, 60)):
+    with WRITE_COUNTS.inserting("red_1m", BlockContents(minutes=range(since, until, 60))):
         copy_rollups(store, "red_1m", copies, since, until)
     copy_rollups(store, "service_edges_1m", copies, since, until)
 

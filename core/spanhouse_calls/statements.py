@@ -2,10 +2,9 @@
 
 from string import Template
 
-from spanhouse_storage.semantics.span_columns import has_failed, is_bookkeeping, start_ns
+from spanhouse_storage.semantics.span_columns import MIN_STREAM_DURATION, has_failed, is_bookkeeping, start_ns
 
 from spanhouse_calls.spans import MODEL_PREFIX, NONE, Side
-from spanhouse_calls.unmarked_streams import MIN_STREAM_DURATION
 
 IS_CALLER, IS_CALLEE, HAS_LINKS = (f"bitTest(s.sides, {bit})" for bit in range(3))
 MINUTE = "toUnixTimestamp(toStartOfMinute(s.ts))"

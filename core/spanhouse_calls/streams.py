@@ -15,6 +15,7 @@ from dataclasses import replace
 import numpy as np
 from numpy.typing import NDArray
 from spanhouse_runtime.units import DAY_S
+from spanhouse_storage.semantics.span_columns import MIN_STREAM_DURATION
 
 from spanhouse_calls import statements
 from spanhouse_calls.calls import CONNECTIONS, Calls
@@ -22,7 +23,7 @@ from spanhouse_calls.groups import is_among
 from spanhouse_calls.reading import SpanReader
 from spanhouse_calls.regions import Region
 from spanhouse_calls.spans import CallSpans, Kind, Trait
-from spanhouse_calls.unmarked_streams import MIN_STREAM_DURATION, unmarked_streams_sql
+from spanhouse_calls.unmarked_streams import unmarked_streams_sql
 
 
 async def mark_streams(spans: CallSpans, reader: SpanReader) -> tuple[CallSpans, NDArray[np.uint64]]:

@@ -13,12 +13,10 @@ there is a long span, or a row of `red_1d` for which MAY_BE_STREAM holds. It nee
 
 import math
 
-from spanhouse_runtime.units import DAY_S, MINUTE_NS
+from spanhouse_runtime.units import DAY_S
+from spanhouse_storage.semantics.span_columns import MIN_STREAM_DURATION
 
 from spanhouse_calls.sketches import BUCKETS_PER_OCTAVE
-
-MIN_STREAM_DURATION = MINUTE_NS
-"""An unmarked stream lasts at least so many nanoseconds, and so does any stream before its renewal."""
 
 _HISTORY = 30 * DAY_S
 # Restarts end a few streams early or with an error.

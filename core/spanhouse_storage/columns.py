@@ -13,6 +13,7 @@ from spanhouse_runtime.varint import decode_varint
 type Columns = dict[str, NDArray[Any]]
 type Flags = NDArray[np.bool_]
 
+_MILLISECONDS = "DateTime64(3, 'UTC')"
 _TYPES = {
     "UInt8": "u1",
     "UInt16": "<u2",
@@ -23,6 +24,8 @@ _TYPES = {
     "Float32": "<f4",
     "Float64": "<f8",
     "Bool": "?",
+    "DateTime('UTC')": "<u4",
+    _MILLISECONDS: "<i8",
     "FixedString(16)": "V16",
 }
 _PLACES = ("u1", "<u2", "<u4", "<u8")
@@ -88,7 +91,7 @@ def columns_of(answer: bytes, names: Names) -> Columns:
 def blocks_of(answer: bytes, names: Names) -> Iterator[Columns]:
     """Parse a ClickHouse result in the format `Native`, and yield the columns of each block as arrays.
 
-    Numbers are not copied. Strings must have the type LowCardinality, and are replaced by their numbers in `names`.
+    Numbers are not copied. Strings are replaced by their numbers in `names`, which is only fast for LowCardinality.
     Arrays must have the same length in all rows, and become the rows of a matrix. The members of a tuple `t` are the
     columns `t.1`, `t.2` and so on. A map `m` becomes three columns: `m.lengths` has a number for each row, `m.keys` and
     `m.values` have an entry for each key of the map.
@@ -105,16 +108,17 @@ def blocks_of(answer: bytes, names: Names) -> Iterator[Columns]:
             yield block
 
 
-def minutes_of_block(block: bytes) -> list[int]:
-    """Return the minutes of a block in unix seconds, or none unless it begins with `tenant` and `minute`."""
+def read_first_columns(block: bytes, names: Names, count: int) -> Columns:
+    """Parse the start of a block like `blocks_of`."""
     reading = _Reading(block)
     _width, height = reading.number(), reading.number()
-    if not height or (reading.text(), reading.text()) != ("tenant", "LowCardinality(String)"):
-        return []
-    reading.texts(Names())
-    if (reading.text(), reading.text()) != ("minute", "DateTime('UTC')"):
-        return []
-    return list(set(reading.array("<u4", height).tolist()))
+    return dict(part for _ in range(count) for part in reading.column(reading.text(), reading.text(), height, names))
+
+
+def read_last_times(block: bytes, name: str) -> NDArray[np.int64]:
+    """Return a column of unix milliseconds, after which a block has only numbers. This skips its texts."""
+    header = b"".join(bytes([len(text)]) + text.encode() for text in (name, _MILLISECONDS))
+    return np.frombuffer(block, "<i8", count_rows(block), block.rindex(header) + len(header))
 
 
 def count_rows(block: bytes) -> int:
@@ -162,6 +166,10 @@ class _Reading:
         """Read a column of a ClickHouse result. Yields one or more arrays, each with its name."""
         if kind == "LowCardinality(String)":
             yield name, self.texts(names)
+        elif kind == "String":
+            yield name, names.numbers([self.text() for _ in range(height)])
+        elif kind.startswith("Enum8("):
+            yield name, self.array("i1", height)
         elif kind.startswith("Array("):
             yield name, self.matrix(_TYPES[kind[6:-1]], height)
         elif kind.startswith("Tuple("):

@@ -141,8 +141,13 @@ class Store:
         """Return a number that grows with each write to the tables, or None if other processes can write too.
 
         Call this before the query whose result is to be kept. It takes the tables behind a view, not the view.
+        With `facts_of` a table, it grows less often.
         """
         return WRITE_COUNTS.count(tables) if self.is_embedded else None
+
+    def newest_arrival(self, resources: str, tenant: str) -> int:
+        """Return a lower bound of `max(last_seen)`, which has all that is newer than a read of the table's facts."""
+        return WRITE_COUNTS.newest_arrival(resources, tenant) if self.is_embedded else 0
 
     def red_write_count(self, start: int, end: int) -> int | None:
         """Return the `write_count` of the rollups of requests, for a range of whole minutes in unix nanoseconds."""

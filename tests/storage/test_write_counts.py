@@ -1,11 +1,12 @@
 """Counts of writes, by which callers know that the tables of the embedded engine have not changed."""
 
+from contextlib import suppress
 from types import SimpleNamespace
 
 import pytest
 from spanhouse_runtime.units import MINUTE_NS
 from spanhouse_storage import StoreError
-from spanhouse_storage.engine.write_counts import VIEW_TARGETS, WriteCounts
+from spanhouse_storage.engine.write_counts import VIEW_TARGETS, BlockContents, WriteCounts, facts_of
 from spanhouse_storage.table_watch import TableWatch
 
 pytestmark = pytest.mark.not_on_cluster("servers have no counts")
@@ -95,9 +96,30 @@ def test_block_of_requests_changes_only_the_counts_of_its_minutes(minute):
     def count(first, end):
         return counts.count_red((minute + first) * MINUTE_NS, (minute + end) * MINUTE_NS)
 
-    with counts.inserting_red_block([minute * 60]):
+    with counts.inserting("red_1m", BlockContents(minutes=[minute * 60])):
         counts.record("INSERT INTO red_1m FORMAT Native")
     assert [count(-60, 0), count(0, 1), count(1, 60), count(-60, 60)] == [0, 1, 0, 1]
 
     counts.record("INSERT INTO red_1m SELECT 1")
     assert [count(-60, 0), count(0, 1)] == [1, 2]
+
+
+def test_facts_count_again_after_a_failed_insert_or_an_unknown_statement():
+    counts, seen = WriteCounts(), []
+
+    def insert(*facts, fails=False):
+        before = counts.count([facts_of("red_1d")])
+        with suppress(OSError), counts.inserting("red_1m", BlockContents(set(facts))):
+            counts.record("INSERT INTO red_1m FORMAT Native")
+            if fails:
+                raise OSError
+        seen.append(counts.count([facts_of("red_1d")]) > before)
+
+    insert(1, 2, fails=True)
+    insert(1, 2)
+    insert(2)
+    insert(2, 3)
+    counts.record("ALTER TABLE red_1m DELETE WHERE 1")
+    insert(2)
+
+    assert seen == [True, True, False, True, True]

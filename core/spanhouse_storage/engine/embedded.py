@@ -32,6 +32,7 @@ from spanhouse_storage.engine.start_errors import explaining_failure
 from spanhouse_storage.engine.write_counts import WRITE_COUNTS
 from spanhouse_storage.errors import StoreError, StoreUnavailable
 from spanhouse_storage.sql import literal, settings_clause
+lazy from spanhouse_storage.engine.block_contents import describe_block  # commands start faster without numpy
 
 SNAPSHOT = Path("shadow/backup")
 """The directory of the engine in which a running backup has its hard links."""
@@ -55,6 +56,7 @@ class EmbeddedEngine:
         _require_literal_path(config.path)
         with _anonymous_file() as output, explaining_failure(config.path, output):
             import_chdb()
+        WRITE_COUNTS.record_unknown()
         self.layout = SINGLE_SERVER
         self._path = config.path.absolute()
         self._has_synced_logs = False
@@ -149,11 +151,7 @@ class EmbeddedEngine:
         return {"format_schema_source": "file", "format_schema": f"{OTLP_PROTO}:{message}"}
 
     def insert_block(self, client: Client, table: str, block: bytes, token: str) -> None:
-        from spanhouse_storage.columns import minutes_of_block  # commands start faster without numpy
-
-        minutes = minutes_of_block(block) if table == "red_1m" else []
-        counting = WRITE_COUNTS.inserting_red_block(minutes) if minutes else nullcontext()
-        with counting, _anonymous_file() as file:
+        with WRITE_COUNTS.inserting(table, describe_block(table, block)), _anonymous_file() as file:
             file.write(block)
             file.seek(0)
             self._insert_file(client, table, f"/dev/fd/{file.fileno()}", token)

@@ -96,6 +96,9 @@ LONGEST_DURATION = 30 * 86_400 * 10**9
 """Longer durations count as this long, so that a span with a wrong end does not outweigh all others."""
 LIMITED_DURATION = f"least(duration, {LONGEST_DURATION})"
 
+MIN_STREAM_DURATION = 60 * 10**9
+"""An unmarked stream lasts at least so many nanoseconds, and so does any stream before its renewal."""
+
 REQUEST_NAME = "if(request = '', name, request)"
 """The name of the request that a span begins, or else its own."""
 

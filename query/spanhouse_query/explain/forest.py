@@ -9,9 +9,8 @@ import numpy as np
 from numpy.typing import NDArray
 from spanhouse_calls.groups import Integers, group_rows, number_values
 from spanhouse_calls.spans import DATABASE, EXTERNAL, Kind
-from spanhouse_calls.unmarked_streams import MIN_STREAM_DURATION
 from spanhouse_storage.columns import Flags
-from spanhouse_storage.semantics.span_columns import CONNECT_NAME
+from spanhouse_storage.semantics.span_columns import CONNECT_NAME, MIN_STREAM_DURATION
 lazy from spanhouse_native import is_rejection
 
 from spanhouse_query.explain.own_time import measure_own_times

@@ -13,8 +13,8 @@ from typing import NamedTuple
 import numpy as np
 from anyio import to_thread
 from spanhouse_calls.sketches import bucket_midpoints
-from spanhouse_calls.unmarked_streams import MIN_STREAM_DURATION
 from spanhouse_runtime.units import humanize_duration
+from spanhouse_storage.semantics.span_columns import MIN_STREAM_DURATION
 
 from spanhouse_query.explain.edge_totals import MAX_CALLS, capped_mean, spread_quantiles
 from spanhouse_query.explain.finding import MIN_FACTOR, describe_change, format_share, shown

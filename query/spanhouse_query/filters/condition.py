@@ -6,6 +6,7 @@ from functools import partial
 from itertools import compress, islice, pairwise
 
 from spanhouse_storage import QueryCancelled, QueryTimeout, StoreError, StoreUnavailable
+from spanhouse_storage.engine.write_counts import facts_of
 from spanhouse_storage.semantics.conventions import URL_PATH
 
 from spanhouse_query.filter_error import FilterError
@@ -208,7 +209,7 @@ async def read_stored_attributes(reader: Reader, node: Node, subject: Subject) -
     keys = sorted({key for attribute in attributes for key in (attribute.key, *parent_keys(attribute.key))})
     has_resources = any(attribute.scope in ("any", "resource") for attribute in attributes)
     sql = _ALL_KEYS_SQL % subject.resources if has_resources else _SPAN_KEYS_SQL
-    (row,) = await reader.cached_rows(["attribute_keys", subject.resources], sql, keys=keys)
+    (row,) = await reader.cached_rows([facts_of("attribute_keys"), facts_of(subject.resources)], sql, keys=keys)
     attribute_types = {(Attribute(scope, key), bool(is_nested)) for scope, key, is_nested in row["span_keys"]}
     attribute_types |= {
         (Attribute("resource", key), letter in NESTED_TYPES) for key, letter in row.get("resource_keys", [])

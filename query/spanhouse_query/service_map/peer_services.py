@@ -14,6 +14,7 @@ from spanhouse_calls.groups import Integers, group_rows
 from spanhouse_calls.spans import SERVICE
 from spanhouse_runtime.units import DAY_NS
 from spanhouse_storage.columns import Flags, Names
+from spanhouse_storage.engine.write_counts import facts_of
 
 from spanhouse_query.service_map.host_names import HostNames, Namespaces
 from spanhouse_query.service_map.rpc_services import RPC_SERVICE, read_rpc_servers
@@ -213,5 +214,5 @@ async def _read_addresses(reader: Reader, addresses: Collection[str], days: rang
 
 
 async def _read_namespaces(reader: Reader, days: range) -> Namespaces:
-    rows = await reader.cached_rows(["resources"], NAMESPACES_SQL, since=max(0, days[0] - _MEMORY_DAYS))
+    rows = await reader.cached_rows([facts_of("resources")], NAMESPACES_SQL, since=max(0, days[0] - _MEMORY_DAYS))
     return Namespaces(*({row["name"]: set(row[key]) - {""} for row in rows} for key in ("kubernetes", "logical")))

@@ -4,6 +4,7 @@ import re
 from collections.abc import Collection
 
 from spanhouse_calls.addresses import ServiceAddress
+from spanhouse_storage.engine.write_counts import facts_of
 
 from spanhouse_query.store_access.reader import Reader
 
@@ -22,7 +23,9 @@ WHERE tenant = {tenant:String} AND kind = 'server' AND address != ''
 
 async def read_rpc_servers(reader: Reader, names: Collection[str], days: range) -> list[ServiceAddress]:
     """Return the services that have SERVER spans of some RPC services. Their clients are unknown."""
-    rows = await reader.cached_rows(["red_1d"], _SERVERS_SQL, pattern=_OPERATION, since=days[0], until=days[-1])
+    rows = await reader.cached_rows(
+        [facts_of("red_1d")], _SERVERS_SQL, pattern=_OPERATION, since=days[0], until=days[-1]
+    )
     return [
         ServiceAddress(row["address"], "", row["service"], row["day_number"], is_messaging=False)
         for row in rows

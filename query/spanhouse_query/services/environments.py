@@ -2,6 +2,7 @@
 
 from pydantic import BaseModel, Field
 from spanhouse_runtime.units import HOUR_NS, MILLISECOND_NS, MINUTE_NS
+from spanhouse_storage.engine.write_counts import facts_of
 
 from spanhouse_query.http_api.answers import Time
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -52,7 +53,7 @@ async def environments(context: RequestContext, parameters: RangeParameters) -> 
     services = (await context.reader.fetch_node_names()).services - {AGENT_SERVICE}
     owners = [owner for name, owner in senders.items() if name in services]
     since = max(0, parameters.range.start // HOUR_NS - 1) * HOUR_NS // MILLISECOND_NS  # rounded for the cache
-    rows = await context.reader.cached_rows(["resources", "log_resources"], _NAMES_SQL, since=since)
+    rows = await context.reader.cached_rows([facts_of("resources"), facts_of("log_resources")], _NAMES_SQL, since=since)
     names = sorted({row["environment"] for row in rows})
     return EnvironmentsAnswer(
         environments=names,

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from difflib import get_close_matches
 
 from spanhouse_runtime.units import DAY_NS, HOUR_NS, MILLISECOND_NS, MINUTE_NS
+from spanhouse_storage.engine.write_counts import facts_of
 from spanhouse_storage.semantics.conventions import ENVIRONMENT, first_value
 from spanhouse_storage.semantics.service_names import needs_namespace_sql
 from spanhouse_storage.semantics.span_columns import ENVIRONMENT_SQL as ENVIRONMENT_SQL
@@ -84,7 +85,7 @@ async def read_ownership(reader: Reader, since: int, *, may_be_old: bool = False
     key, minute = ("ownership", since), reader.now // MINUTE_NS
     if may_be_old and (cached := reader.cache.get(key, dict, minute)):
         return cached
-    rows = await reader.cached_rows(["resources"], OWNERSHIP_SQL, since=since // MILLISECOND_NS)
+    rows = await reader.cached_rows([facts_of("resources")], OWNERSHIP_SQL, since=since // MILLISECOND_NS)
     services = {
         row["name"]: Ownership(row["environments"], row["team"] or None, row["team"] if row["is_explicit"] else None)
         for row in rows

@@ -14,6 +14,7 @@ from spanhouse_runtime.units import MILLISECOND_NS, MINUTE_NS, SECOND_NS
 from spanhouse_storage import QueryPool, Retention, Store
 from spanhouse_storage.cluster.layout import MAX_REPLICA_DELAY
 from spanhouse_storage.engine.interface import Settings
+from spanhouse_storage.engine.write_counts import facts_of
 
 from spanhouse_query.store_access.damage import DamagedData, summarize_damage
 from spanhouse_query.store_access.expiry import DataKind, describe_expiry, describe_imports, expiry_by_age
@@ -428,8 +429,8 @@ class Reader:
         """
         if resources not in self._newest:
             load = partial(self.unfiltered._read_newest, _NEWEST_SQL % resources, resources)
-            row = await self.unfiltered.cache.read(("freshness", resources), load, tables=[resources])
-            self._newest[resources] = int(row["newest"])
+            row = await self.unfiltered.cache.read(("freshness", resources), load, tables=[facts_of(resources)])
+            self._newest[resources] = max(int(row["newest"]), self.store.newest_arrival(resources, self.tenant))
         return self._newest[resources]
 
     async def fetch_node_names(self) -> NodeNames:
@@ -442,7 +443,7 @@ class Reader:
             qualified = frozenset(filter(is_qualified, row["databases"]))
             return NodeNames(frozenset(row["services"]), frozenset(row["databases"]) - qualified, qualified)
 
-        return await self._read_cached("node names", load, ["red_1d", "database_names"])
+        return await self._read_cached("node names", load, [facts_of("red_1d"), "database_names"])
 
     async def meta(
         self, *, truncated: bool = False, tiers: Sequence[TierName] = (), resources: str = "resources", **others: Any

@@ -22,15 +22,16 @@ A further statement judges the methods that may be unmarked streams, if the firs
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import chain, product
 from typing import Any
 
 from spanhouse_calls.unmarked_streams import MAY_BE_STREAM, unmarked_streams_sql
 from spanhouse_runtime.units import DAY_NS, MINUTE_NS, SECOND_NS
+from spanhouse_storage.engine.write_counts import facts_of
 from spanhouse_storage.semantics.span_columns import ID_PLACEHOLDER, OTHER_NAMES
 
-from spanhouse_query.store_access.reader import SMALL_READ, Reader
+from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import MAX_STORED_TIME, TimeRange
 
 NEVER = (1 << 32) - 1
@@ -116,12 +117,7 @@ async def read_roles(reader: Reader, time_range: TimeRange, *, may_be_old: bool 
     days = _select_days(time_range, reader.now)
     moment = reader.now // _MAX_AGE if may_be_old else reader.id
 
-    async def load() -> Roles:
-        # With `tables`, an idle process would read again each minute.
-        version = reader.store.write_count("red_1d")
-        return await reader.cache.read(("roles", days), lambda: _load(reader, days), version=version)
-
-    return await reader.cache.read(("recent roles", days, may_be_old), load, version=moment)
+    return await reader.cache.read(("recent roles", days, may_be_old), lambda: _load(reader, days), version=moment)
 
 
 def _select_days(time_range: TimeRange, now: int) -> TimeRange:
@@ -135,13 +131,23 @@ def _select_days(time_range: TimeRange, now: int) -> TimeRange:
 
 async def _load(reader: Reader, days: TimeRange) -> Roles:
     parameters = {"first": days.start // SECOND_NS, "last": days.end // SECOND_NS}
-    rows = await reader.rows_with(SMALL_READ, _SQL, parameters)
-    has_long_calls = any(row["has_long_calls"] for row in rows)
-    streams = await reader.rows_with(SMALL_READ, _STREAMS_SQL, parameters) if has_long_calls else []
-    return _find_roles({row["name"]: row for row in rows}, streams)
+
+    async def read_services() -> tuple[Roles, bool]:
+        rows = await reader.few_rows(_SQL, parameters)
+        return _find_roles({row["name"]: row for row in rows}), any(row["has_long_calls"] for row in rows)
+
+    async def read_streams() -> list[tuple[str, str]]:
+        return [(row["service"], row["operation"]) for row in await reader.few_rows(_STREAMS_SQL, parameters)]
+
+    # With `tables`, an idle process would read again each minute.
+    cache, count = reader.cache, reader.store.write_count
+    roles, has_long_calls = await cache.read(("roles", days), read_services, version=count(facts_of("red_1d")))
+    if has_long_calls and (streams := await cache.read(("streams", days), read_streams, version=count("red_1d"))):
+        return replace(roles, unmarked_streams=streams, has_streams=True)
+    return roles
 
 
-def _find_roles(services: Mapping[str, _Row], streams: Sequence[_Row]) -> Roles:
+def _find_roles(services: Mapping[str, _Row]) -> Roles:
     workloads = {
         name: name if row["has_own_requests"] else row["workload_name"]
         for name, row in services.items()
@@ -163,9 +169,9 @@ def _find_roles(services: Mapping[str, _Row], streams: Sequence[_Row]) -> Roles:
         workloads=workloads,
         sidecars_until=sidecars_until,
         libraries_until=libraries_until,
-        unmarked_streams=[(row["service"], row["operation"]) for row in streams],
+        unmarked_streams=[],
         over_budget=frozenset(name for name, row in services.items() if row["is_over_budget"]),
-        has_streams=bool(streams) or any(row["has_streams"] for row in services.values()),
+        has_streams=any(row["has_streams"] for row in services.values()),
         corrected_operations=sorted(chain.from_iterable(row["corrected"] for row in services.values())),
     )
 

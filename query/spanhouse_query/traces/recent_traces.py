@@ -15,12 +15,14 @@ from spanhouse_query.filters.span_filter import SpanFilter
 from spanhouse_query.http_api.cursor import TracePosition
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import TimeRange
+from spanhouse_query.traces.span_density import SpanDensity
 from spanhouse_query.traces.summaries import TracePage
 
 # Planning a query takes as long as reading 400,000 spans, so a shorter window that needs a second query costs more.
-_FIRST_WINDOW = 5 * MINUTE_NS
+_FIRST_SPANS = 400_000
+_FIRST_WINDOW = 5 * MINUTE_NS  # a longer one has more parts
 _MIN_GROWTH = 4
-_MAX_GROWTH = 16
+_MAX_GROWTH = 40
 # Beyond so many traces, it is faster to read the whole range once.
 _MAX_SEEN = 5_000
 # Some traces start earlier than their matching span suggests.
@@ -137,9 +139,10 @@ async def find_newest_traces[T](
     if not where.per_span:
         return None
     search = _Search(reader, where, lookup)
-    end, width, window_limit = time_range.end, _FIRST_WINDOW, 2 * limit + 2
+    density = await SpanDensity.read(reader, time_range)
+    end, width, spans, window_limit = time_range.end, _FIRST_WINDOW, _FIRST_SPANS, 2 * limit + 2
     while len(search.seen) <= _MAX_SEEN:
-        start = _window_start(time_range, end, width)
+        start = _window_start(time_range, end, min(width, end - density.find_start(end, spans)))
         complete_after = await search.read_window(TimeRange(start, end), window_limit)
         if complete_after < time_range.start:
             positions = [position for position in await search.positions() if position > after]
@@ -147,7 +150,8 @@ async def find_newest_traces[T](
         if len(search.seen) > limit and (page := await search.find_page(after, limit, complete_after)):
             return page
         if complete_after < start:
-            end, width = start, width * _growth(len(search.seen), limit)
+            growth = _growth(len(search.seen), limit)
+            end, width, spans = start, growth * width, max(spans, growth * density.count(start, end))
         else:
             end, window_limit = complete_after + 1, 2 * window_limit
     return None

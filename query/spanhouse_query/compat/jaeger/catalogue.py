@@ -1,14 +1,18 @@
 """Queries for the services, operations and calls between services that Jaeger's API returns."""
 
 from collections import Counter
+from dataclasses import replace
 
 from spanhouse_runtime.units import DAY_NS, SECOND_NS
 
 from spanhouse_query.compat.jaeger.answers import JaegerDependency, JaegerOperation
 from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.service_map.service_map import ServiceMapParameters, read_service_map
+from spanhouse_query.service_map.edges import align_window
+from spanhouse_query.service_map.rollup import EdgeQuery
+from spanhouse_query.service_map.selection import read_map_edges
 from spanhouse_query.store_access.time_range import TimeRange
 
+_COUNTS = EdgeQuery(("stored", "calls", "errors", "last"))
 # The daily rollup has the names of all spans, however late they arrived, and is the smallest.
 _SINCE = """day >= toDateTime({since:Int64}, 'UTC')
     AND toStartOfMonth(day) >= toStartOfMonth(toDateTime({since:Int64}, 'UTC'))"""
@@ -49,12 +53,11 @@ async def service_dependencies(context: RequestContext, time_range: TimeRange) -
     """Return the calls between services for Jaeger's API. Calls from a service to itself are left out."""
     context.reader.note_expiry("days", time_range.start)
     context.reader.warn_of_damage(time_range.start, time_range.end)
-    answer = await read_service_map(
-        context,
-        ServiceMapParameters.model_construct(from_=time_range.start, to=time_range.end, checks="true", sidecars="true"),
-    )
+    context = replace(context, shows_sidecars=True)
+    window = align_window(time_range, context.reader.now, context.settings.retention)
+    table = (await read_map_edges(context, window, None, with_checks=True, query=_COUNTS)).table.calls
     calls: Counter[tuple[str, str]] = Counter()
-    for edge in answer.edges:
-        if edge.client != edge.server:
-            calls[edge.client, edge.server] += edge.calls
+    for edge, count in zip(table.edges(), table.counts["calls"].tolist(), strict=True):
+        if edge.client != edge.server and round(count):
+            calls[edge.client, edge.server] += round(count)
     return [JaegerDependency(parent=parent, child=child, callCount=n) for (parent, child), n in sorted(calls.items())]

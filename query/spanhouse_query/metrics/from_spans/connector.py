@@ -9,6 +9,7 @@ from dataclasses import replace
 from itertools import chain
 
 from spanhouse_runtime.units import DAY_NS, MILLISECOND_NS
+from spanhouse_storage.engine.write_counts import facts_of
 
 from spanhouse_query.metrics.clickhouse.matchers import filter_values
 from spanhouse_query.metrics.from_spans.definitions import SPAN_METRICS, SpanMetric
@@ -71,7 +72,7 @@ def choose_measure(metric: SpanMetric, alternatives: Alternatives) -> SpanMetric
 async def add_jobs(reader: Reader, series: Sequence[Labels], alternatives: Alternatives, start: int) -> list[Labels]:
     """Add the label `job`, and `service_namespace` if the selector names it. start: unix nanoseconds."""
     since = max(0, start // DAY_NS - 1) * DAY_NS
-    rows = await reader.cached_rows(["resources"], _NAMESPACES, since=since // MILLISECOND_NS)
+    rows = await reader.cached_rows([facts_of("resources")], _NAMESPACES, since=since // MILLISECOND_NS)
     namespaces = {row["name"]: row["namespace"] for row in rows}
     shows_namespace = any(matcher.name == "service_namespace" for matcher in chain(*alternatives))
 
