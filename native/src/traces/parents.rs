@@ -18,6 +18,8 @@ pub struct Parents<'a> {
     last_with_id: HashMap<u64, usize>,
     /// For each span, the previous one with the same id.
     previous: Vec<Option<usize>>,
+    /// For each span, the last one with the id of its parent. Many rules ask for it, and the map misses the cache.
+    last_parents: Vec<Option<usize>>,
 }
 
 impl<'a> Parents<'a> {
@@ -26,16 +28,14 @@ impl<'a> Parents<'a> {
         last_with_id.reserve(headers.len());
         let add = |span: &Header| last_with_id.insert(hasher.hash_one((span.trace_id, span.span_id)), span.index);
         let previous = headers.iter().map(add).collect();
-        Self { headers, hasher, last_with_id, previous }
+        let find = |span: &Header| last_with_id.get(&hasher.hash_one((span.trace_id, span.parent_id))).copied();
+        let last_parents = headers.iter().map(find).collect();
+        Self { headers, hasher, last_with_id, previous, last_parents }
     }
 
     /// Returns the spans that have some ids, in the tenant of a span.
     pub fn with_ids(&self, span: &Header<'a>, trace_id: TraceId, id: SpanId) -> impl Iterator<Item = &'a Header<'a>> {
-        let (last, tenant) = (self.last_with_id.get(&self.hasher.hash_one((trace_id, id))), span.tenant());
-        std::iter::successors(last.copied(), |&index| self.previous[index])
-            .take(MAX_SPANS_WITH_ONE_ID)
-            .map(|index| &self.headers[index])
-            .filter(move |other| is_equal(other.tenant(), tenant))
+        self.ending_with(self.last_with_id.get(&self.hasher.hash_one((trace_id, id))).copied(), span.tenant())
     }
 
     /// Returns the parent if it is a span of the same service, but no CLIENT or PRODUCER span.
@@ -69,6 +69,13 @@ impl<'a> Parents<'a> {
     }
 
     fn of(&self, span: &Header<'a>) -> impl Iterator<Item = &'a Header<'a>> {
-        self.with_ids(span, span.trace_id, span.parent_id)
+        self.ending_with(self.last_parents[span.index], span.tenant())
+    }
+
+    fn ending_with(&self, last: Option<usize>, tenant: &'a [u8]) -> impl Iterator<Item = &'a Header<'a>> {
+        std::iter::successors(last, |&index| self.previous[index])
+            .take(MAX_SPANS_WITH_ONE_ID)
+            .map(|index| &self.headers[index])
+            .filter(move |other| is_equal(other.tenant(), tenant))
     }
 }

@@ -17,7 +17,7 @@ const BUCKETS_PER_OCTAVE: f64 = 32.0;
 #[derive(Default)]
 pub struct Red<'a>(HashMap<Key<'a>, Row>);
 
-/// The sorting key of the table.
+/// The sorting key of the table. Texts that are mostly empty are optional, because libc is slow to compare empty ones.
 #[derive(PartialEq, Eq, PartialOrd, Ord, Hash)]
 struct Key<'a> {
     tenant: &'a [u8],
@@ -27,10 +27,10 @@ struct Key<'a> {
     kind: Kind,
     is_entry: bool,
     minute: u32,
-    environment: Cow<'a, [u8]>,
+    environment: Option<Cow<'a, [u8]>>,
     class: Class,
-    request: Cow<'a, [u8]>,
-    workload: &'a [u8],
+    request: Option<Cow<'a, [u8]>>,
+    workload: Option<Cow<'a, [u8]>>,
     entry_type: EntryType,
 }
 
@@ -94,6 +94,7 @@ impl Row {
 impl<'a> Key<'a> {
     fn of(span: &Span<'a>) -> Self {
         let (header, names) = (&span.header, span.names);
+        let unless_empty = |text: Cow<'a, [u8]>| (!text.is_empty()).then_some(text);
         Self {
             tenant: header.tenant(),
             hour: header.ts / HOUR,
@@ -102,10 +103,10 @@ impl<'a> Key<'a> {
             kind: header.kind,
             is_entry: (header.is_receiver() || header.is_root()) && !span.has_mark(marks::NESTED_SERVER),
             minute: start_of_minute(header.ts),
-            environment: names.environment.apply(Cow::Borrowed(&header.scope.resource.environment)),
+            environment: unless_empty(names.environment.apply(Cow::Borrowed(&header.scope.resource.environment))),
             class: span.class,
-            request: names.request.apply(span.request.clone()),
-            workload: header.workload,
+            request: unless_empty(names.request.apply(span.request.clone())),
+            workload: unless_empty(header.workload.into()),
             entry_type: span.entry.entry_type,
         }
     }
@@ -174,10 +175,10 @@ impl<'a> Red<'a> {
             .offsets(rows().map(|row| row.client_errors.len()))
             .fixed(client_errors().map(|entry| entry.0))
             .fixed(client_errors().map(|entry| entry.1));
-        block.column("environment", TEXT).dictionary(keys().map(|key| &key.environment));
+        block.column("environment", TEXT).dictionary(keys().map(|key| key.environment.as_deref().unwrap_or_default()));
         block.column("class", CLASS_TYPE).fixed(keys().map(|key| key.class as u8));
-        block.column("request", TEXT).dictionary(keys().map(|key| &key.request));
-        block.column("workload", TEXT).dictionary(keys().map(|key| key.workload));
+        block.column("request", TEXT).dictionary(keys().map(|key| key.request.as_deref().unwrap_or_default()));
+        block.column("workload", TEXT).dictionary(keys().map(|key| key.workload.as_deref().unwrap_or_default()));
         block.column("graphql_errors", "Float64").fixed(rows().map(|row| row.graphql_errors));
         block.column("entry_type", ENTRY_TYPE).fixed(keys().map(|key| key.entry_type as u8));
         block.column("implied_errors", "Float64").fixed(rows().map(|row| row.implied_errors));
