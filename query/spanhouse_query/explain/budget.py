@@ -7,7 +7,8 @@ from typing import Any
 from spanhouse_storage import QueryTimeout
 
 from spanhouse_query.explain.omissions import Step
-from spanhouse_query.store_access.compute_budget import TooManyComputations, seconds_left, within_seconds
+from spanhouse_query.store_access.computation_queue import TooManyComputations
+from spanhouse_query.store_access.compute_budget import seconds_left, within_seconds
 
 # The rest is for the response, and for the further queries of an incident.
 _SHARE_OF_DEADLINE = 0.8

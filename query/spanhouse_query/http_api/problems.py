@@ -14,7 +14,8 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from spanhouse_query.filter_error import FilterError
-from spanhouse_query.store_access.compute_budget import ComputationTooLarge, TooManyComputations
+from spanhouse_query.store_access.computation_queue import TooManyComputations
+from spanhouse_query.store_access.compute_budget import ComputationTooLarge
 from spanhouse_query.store_access.free_memory import NotEnoughMemory
 
 MEDIA_TYPE = "application/problem+json"

@@ -4,9 +4,9 @@ from spanhouse_query.config import QueryConfig
 from spanhouse_query.documents import Documents
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.tenant_queries import TenantQueries
+from spanhouse_query.store_access.computation_queue import TooManyComputations
 from spanhouse_query.store_access.compute_budget import (
     ComputationTooLarge,
-    TooManyComputations,
     charge_cells,
     check_deadline,
     limit_computation,

@@ -3,13 +3,13 @@ import time
 
 import anyio
 import pytest
+from spanhouse_query.store_access.computation_queue import ComputationQueue
 from spanhouse_query.store_access.compute_budget import (
     MAX_OPERATIONS,
     SMALL_REQUEST,
     ComputationCancelled,
     ComputationTooLarge,
     ComputeBudget,
-    FairSemaphore,
     charge,
     check_deadline,
     limit_computation,
@@ -17,8 +17,8 @@ from spanhouse_query.store_access.compute_budget import (
 )
 
 
-def new_budget(semaphore, tenant="shop", seconds=60.0):
-    return ComputeBudget(tenant, time.monotonic() + seconds, semaphore)
+def new_budget(queue, tenant="shop", seconds=60.0):
+    return ComputeBudget(tenant, time.monotonic() + seconds, queue)
 
 
 def test_work_above_limit_is_rejected_before_it_starts():
@@ -42,33 +42,33 @@ def test_work_outside_a_request_is_not_limited():
 
 
 def test_small_request_does_not_wait_for_large_one():
-    semaphore = FairSemaphore(slots=1)
-    large = new_budget(semaphore)
+    queue = ComputationQueue(slots=1)
+    large = new_budget(queue)
     large.charge(SMALL_REQUEST + 1, 1, "sums")
 
-    small = new_budget(semaphore, seconds=0.5)
+    small = new_budget(queue, seconds=0.5)
     small.charge(SMALL_REQUEST, 1, "sums")
 
     assert small.operations == SMALL_REQUEST
 
 
 def test_large_request_waits_until_its_deadline():
-    semaphore = FairSemaphore(slots=1)
-    new_budget(semaphore).charge(SMALL_REQUEST + 1, 1, "sums")
+    queue = ComputationQueue(slots=1)
+    new_budget(queue).charge(SMALL_REQUEST + 1, 1, "sums")
 
     with pytest.raises(TimeoutError):
-        new_budget(semaphore, seconds=0.05).charge(SMALL_REQUEST + 1, 1, "sums")
+        new_budget(queue, seconds=0.05).charge(SMALL_REQUEST + 1, 1, "sums")
 
 
-def test_closed_budget_cannot_acquire_semaphore_again():
-    semaphore = FairSemaphore(slots=1)
-    closed = new_budget(semaphore)
+def test_closed_budget_cannot_take_a_slot_again():
+    queue = ComputationQueue(slots=1)
+    closed = new_budget(queue)
     closed.charge(SMALL_REQUEST + 1, 1, "sums")
     closed.close()
 
     with pytest.raises(ComputationCancelled):
         closed.charge(1, 1, "sums")
-    new_budget(semaphore, seconds=0.5).charge(SMALL_REQUEST + 1, 1, "sums")
+    new_budget(queue, seconds=0.5).charge(SMALL_REQUEST + 1, 1, "sums")
 
 
 def test_cancelled_request_stops_its_thread():

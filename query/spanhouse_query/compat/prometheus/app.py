@@ -16,7 +16,8 @@ from spanhouse_query.http_api.endpoint import Endpoint
 from spanhouse_query.http_api.parameters import Parameters
 from spanhouse_query.http_api.problems import Problem, store_problem
 from spanhouse_query.metrics.promql import QueryError
-from spanhouse_query.store_access.compute_budget import ComputationTooLarge, TooManyComputations
+from spanhouse_query.store_access.computation_queue import TooManyComputations
+from spanhouse_query.store_access.compute_budget import ComputationTooLarge
 
 _log = logging.getLogger(__name__)
 
