@@ -4,7 +4,7 @@ import asyncio
 from collections import deque
 
 from anyio import CapacityLimiter, to_thread
-from spanhouse_runtime.background import start_task
+from spanhouse_runtime.background import start_task, wait_shielded
 from spanhouse_storage import DataDirectory, Store
 from spanhouse_storage.ingest.frame import encode_header, hash_body
 
@@ -137,7 +137,7 @@ class Pipeline:
     async def wait_for(self, write: Write) -> None:
         """Wait until a request is on disk. A cancellation does not affect the write. Raises RetryableError."""
         try:
-            await asyncio.shield(write)
+            await wait_shielded(write)
         except OSError as error:
             message = f"cannot write the request: {error.strerror}"
             raise RetryableError(message, self._capacity.record_outage(), RetryCause.WRITE) from error

@@ -10,6 +10,8 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import NamedTuple
 
+from spanhouse_runtime.background import wait_shielded
+
 from spanhouse_collector.admission.authentication import Authenticator
 from spanhouse_collector.admission.fair_executor import FairExecutor
 from spanhouse_collector.admission.rate_limiter import RateLimiter
@@ -142,7 +144,7 @@ class Receiver:
             # Shielded: if the client disconnects meanwhile, the remaining parts are still written.
             task = asyncio.create_task(self._write(request, received_at, valid_request, result))
             task.add_done_callback(_has_succeeded)  # otherwise asyncio would log its error
-            await asyncio.shield(task)
+            await wait_shielded(task)
         elif result.items:
             await self._write(request, received_at, valid_request, result)
         elif result.repairs:

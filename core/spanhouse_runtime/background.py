@@ -23,6 +23,17 @@ async def stop_tasks(*tasks: asyncio.Task[Any], seconds: float | None = None) ->
         await asyncio.wait(running, timeout=seconds)
 
 
+async def wait_shielded[T](future: asyncio.Future[T]) -> T:
+    """Return the result of a future, which goes on if the caller is cancelled. Its error is then dropped.
+
+    After `asyncio.shield`, such an error would be logged, although it is usual when the process stops.
+    """
+    if not future.done():
+        future.add_done_callback(lambda _: future.cancelled() or future.exception())
+        await asyncio.wait([future])
+    return future.result()
+
+
 class BackgroundTasks:
     """Runs tasks until a stack closes. Each one ends before whatever was added to the stack earlier.
 

@@ -59,7 +59,10 @@ async def _shared_context(settings: _Settings) -> ssl.SSLContext:
         _contexts[settings] = version, loading
         if len(_contexts) > _MAX_CONTEXTS:
             del _contexts[next(iter(_contexts))]
-        return loading.result() if loading.done() else await asyncio.shield(asyncio.wrap_future(loading))
+        if not loading.done():
+            # A cancelled check must neither cancel the loading for the others, nor leave its error for the log.
+            await asyncio.shield(asyncio.gather(asyncio.wrap_future(loading), return_exceptions=True))
+        return loading.result()
     except ssl.SSLError:
         raise Failure("file", f"{ca_file} contains no certificate in PEM format") from None
     except OSError as error:

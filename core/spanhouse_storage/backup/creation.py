@@ -10,6 +10,8 @@ from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
+from spanhouse_runtime.background import wait_shielded
+
 from spanhouse_storage.backup import archive
 from spanhouse_storage.backup.archive import BackupError, Manifest, Report, Source
 from spanhouse_storage.backup.settings import read_settings
@@ -128,7 +130,7 @@ async def _run_in_thread(work: Callable[[Report], None], report: Report) -> None
 
     result = asyncio.get_running_loop().run_in_executor(None, work, report_or_end)
     try:
-        await asyncio.shield(result)
+        await wait_shielded(result)
     finally:
         is_cancelled.set()
         await asyncio.gather(result, return_exceptions=True)

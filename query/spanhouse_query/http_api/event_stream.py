@@ -8,6 +8,7 @@ from dataclasses import replace
 
 import anyio
 from pydantic import Field
+from spanhouse_runtime.background import wait_shielded
 from starlette.responses import StreamingResponse
 from starlette.types import Receive, Scope, Send
 
@@ -91,7 +92,7 @@ async def runs_on(seconds: float) -> bool:
 async def _cancel_when_revoked(admission: Admission, sending: anyio.CancelScope) -> None:
     key = (id(admission.access), replace(admission.identity, address=""), admission.tenant)
     with _checks.join(key, lambda: asyncio.create_task(_wait_until_revoked(admission))) as check:
-        await asyncio.shield(check)
+        await wait_shielded(check)
     sending.cancel()
 
 

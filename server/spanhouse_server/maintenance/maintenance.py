@@ -14,7 +14,7 @@ from spanhouse_access.errors import Forbidden
 from spanhouse_collector import Collector
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.problems import Problem, conflict, problem_from_error
-from spanhouse_runtime.background import stop_tasks
+from spanhouse_runtime.background import stop_tasks, wait_shielded
 from spanhouse_storage import DataDirectory, Store, StoreError, StoreUnavailable
 from spanhouse_storage.backup.archive import BackupError
 from starlette.responses import Response, StreamingResponse
@@ -75,7 +75,7 @@ class Maintenance:
         if _EVENT_STREAM in context.accept:
             headers = {"X-Accel-Buffering": "no"}
             return StreamingResponse(_events(task, sentences), media_type=_EVENT_STREAM, headers=headers)
-        if isinstance(result := await asyncio.shield(task), Problem):
+        if isinstance(result := await wait_shielded(task), Problem):
             raise result
         return Response(result.model_dump_json(by_alias=True), media_type="application/json")
 
