@@ -3,6 +3,7 @@
 from collections.abc import Callable, Mapping, Sequence, Set
 from dataclasses import dataclass, replace
 from dataclasses import field as dataclass_field
+from functools import cache
 from typing import Any
 
 from spanhouse_storage.semantics.span_columns import HAS_FAILED, IS_ERROR
@@ -33,7 +34,8 @@ from spanhouse_query.filters.exception_events import asks_for_exception, has_exc
 from spanhouse_query.filters.fields import COLUMNS
 from spanhouse_query.filters.log_fields import compare_log_field, moved_member
 from spanhouse_query.filters.nested_values import member_at
-from spanhouse_query.filters.related_spans import has_ancestor, has_relative, in_trace, spans_with
+from spanhouse_query.filters.related_spans import has_ancestor, has_relative, in_trace, isolate_subquery
+from spanhouse_query.filters.span_groups import GroupStage, in_groups
 from spanhouse_query.filters.subject import LOG, SPAN, Subject
 from spanhouse_query.filters.text_search import (
     contains_text,
@@ -49,6 +51,7 @@ from spanhouse_query.store_access.time_range import SPANS_IN_RANGE
 type TextSearch = Callable[[str, Bindings], str]
 
 _FALSE = "false"
+_LEVELS_PER_VIEW = 4  # a view has a cost too, which usual filters avoid
 SERVICE_NAME = Attribute("resource", "service.name")
 # Maps and their types, for attributes of something that a span has, possibly several times.
 ATTRIBUTE_MAPS = {
@@ -121,6 +124,7 @@ class _Compiler:
         self._attributes = attributes
         self._subject = subject
         self._search = search
+        self._depth = 0
         self._compare = Comparisons(bind, attributes.index_rows)
 
     def compile(self, node: Node) -> str:
@@ -154,11 +158,12 @@ class _Compiler:
             case Contains(text):
                 return self._search(text, self._bind) if self._search else self._text(node)
             case InTrace(operand, owner):
-                return in_trace(self.compile(operand), self._attributes.spans_of_traces if owner else SPANS_IN_RANGE)
+                spans = self._attributes.spans_of_traces if owner else SPANS_IN_RANGE
+                return self._nested(operand, lambda condition: in_trace(condition, spans))
             case HasRelative("ancestor"):
                 return self._ancestor(node, [])
             case HasRelative(relative, operand):
-                return has_relative(relative, self.compile(operand))
+                return self._nested(operand, lambda condition: has_relative(relative, condition))
             case InGroup():
                 return self._group(node)
             case CompareTerms():
@@ -251,15 +256,38 @@ class _Compiler:
         own: SQL conditions on the span whose ancestors are read.
         """
         likely = in_trace(" AND ".join(self._own_conditions(conjuncts(node.operand))) or "true")
-        return has_ancestor(self.compile(node.operand), " AND ".join([*own, likely]))
+        return self._nested(node.operand, lambda condition: has_ancestor(condition, " AND ".join([*own, likely])))
+
+    def _nested(self, operand: Node, relate: Callable[[str], str]) -> str:
+        """Translate a condition that has its operand in a subquery. relate: makes its SQL from that of the operand."""
+        self._depth += 1
+        sql = relate(self.compile(operand))
+        is_isolated = self._depth % _LEVELS_PER_VIEW == 0
+        self._depth -= 1
+        return isolate_subquery(sql) if is_isolated else sql
 
     def _group(self, node: InGroup) -> str:
-        members = spans_with(self.compile(node.operand), "trace_id, arrayJoin(groupArray(span_id))")
-        keys = ", ".join(["trace_id", *(value_of(name, self._bind) for name in node.by)])
-        function, of = node.aggregate.function, node.aggregate.of
-        aggregate = "count()" if of is None else f"{function}({number_of(of, self._bind)})"
-        condition = operation(aggregate, node.operator, self._bind(node.value, "Float64"))
-        return f"(trace_id, span_id) IN ({members} GROUP BY {keys} HAVING {condition})"
+        """Translate an aggregate together with the stages of its pipeline before it."""
+        stages: list[GroupStage] = []
+        value = cache(lambda name: value_of(name, self._bind))
+        number = cache(lambda name: number_of(name, self._bind))
+        group: InGroup | None = node
+        while group:
+            conditions = conjuncts(group.operand)
+            earlier = next((condition for condition in conditions if isinstance(condition, InGroup)), None)
+            others = tuple(condition for condition in conditions if condition is not earlier)
+            stages.append(
+                GroupStage(
+                    condition=self.compile(And(others)) if others else "true",
+                    keys=tuple(map(value, dict.fromkeys(group.by))),
+                    function=group.aggregate.function,
+                    argument=number(group.aggregate.of) if group.aggregate.of else "1",
+                    operator=group.operator,
+                    threshold=self._bind(group.value, "Float64"),
+                )
+            )
+            group = earlier
+        return in_groups(stages[::-1])
 
     def _is_log_field(self, field: Field) -> bool:
         return self._subject is LOG and field.name not in COLUMNS

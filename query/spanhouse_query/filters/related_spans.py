@@ -45,6 +45,15 @@ def has_ancestor(condition: str, candidates: str) -> str:
     SELECT trace, origin FROM climbing WHERE (trace, at) IN ({ancestors}))"""
 
 
+def isolate_subquery(condition: str) -> str:
+    """Return an equal condition for `… IN (subquery)`, whose subquery the engine analyses by itself.
+
+    Each level of IN within IN doubles the time of the analysis, which cannot be interrupted. A view ends the doubling.
+    """
+    left, _, subquery = condition.partition(" IN ")
+    return f"{left} IN (SELECT * FROM view{subquery})"
+
+
 def span_parents(condition: str, spans: str = SPANS_IN_RANGE) -> str:
     """Return an SQL subquery for the ids, the parents and the starts of some spans."""
     return spans_with(condition, f"trace_id, span_id, parent_span_id, {START_NS} AS started", spans)

@@ -9,7 +9,7 @@ arithmetic = operand { ( "+" | "-" | "*" | "/" ) operand }
 operand    = "(" pipeline ")" | "(" arithmetic ")" | number
 """
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 from itertools import islice, pairwise, takewhile
 from typing import cast
@@ -65,6 +65,8 @@ _NUMBERINGS: tuple[Numbering, ...] = literals(Numbering)
 _COMPARISONS = (*EQUALITY, *ORDER)
 _MAX_CONDITIONS = 100
 _MAX_STAGES = 20
+# In all `by` and `select` of a pipeline. The engine takes up to 50 ms to analyse each.
+_MAX_STAGE_NAMES = 100
 _MAX_METRICS = 10
 # Between metrics. Calculations are evaluated recursively.
 _MAX_CALCULATIONS = 100
@@ -133,6 +135,7 @@ class _Pipeline:
     def __init__(self, tokens: Tokens) -> None:
         self._tokens = tokens
         self._stages = 0
+        self._names = 0
         self._spans: Node = Everything()
         self._by: tuple[Field | Attribute, ...] = ()
         self._values: tuple[Field | Attribute, ...] = ()
@@ -197,7 +200,7 @@ class _Pipeline:
         if function := self._tokens.accept(*_AGGREGATES):
             self._aggregate(function)
         elif self._tokens.accept("by"):
-            self._by += parse_names(self._tokens, parse_value_name)
+            self._by += parse_names(self._tokens, lambda _: self._name(parse_value_name))
         elif self._tokens.accept("coalesce"):
             self._tokens.expect("(")
             self._tokens.expect(")")
@@ -211,7 +214,13 @@ class _Pipeline:
         if numbering := self._tokens.accept(*_NUMBERINGS):
             self._numbers += (numbering,)
         else:
-            self._values += (parse_any_name(self._tokens),)
+            self._values += (self._name(parse_any_name),)
+
+    def _name(self, parse_name: Callable[[Tokens], Field | Attribute]) -> Field | Attribute:
+        self._names += 1
+        if self._names > _MAX_STAGE_NAMES:
+            raise self._tokens.next.error(f"at most {_MAX_STAGE_NAMES} names in all stages")
+        return parse_name(self._tokens)
 
     def _aggregate(self, function: Function) -> None:
         self._tokens.expect("(")
