@@ -9,8 +9,11 @@ from typing import Any, cast
 import httptools
 import uvicorn
 from spanhouse_query.http_api.admission import CLIENT_CERTIFICATE
+from starlette.types import Receive, Scope, Send
 from uvicorn.protocols.http.flow_control import FlowControl
 from uvicorn.protocols.http.httptools_impl import STATUS_LINE, HttpToolsProtocol, RequestResponseCycle
+
+from spanhouse_server.http.response_writer import ResponseWriter
 
 MAX_HEADER_BYTES = 64 << 10
 # Added to the length of each header, as in HTTP/2 (RFC 9113, 6.5.2), so that their number is limited too.
@@ -21,8 +24,8 @@ _MAX_PIPELINED = 1000
 _HEADER_TIMEOUT = 60.0
 _REJECTION_READ_SECONDS = 2.0
 _TLS_CLOSE_TIMEOUT = 0.3
-# Less than the second after which uvicorn cancels the requests at a shutdown, and logs a traceback for each.
-_UNREAD_RESPONSE_TIMEOUT = 0.8
+# Less than the time after which uvicorn cancels the requests at a shutdown, and logs a traceback for each.
+_LAST_RESPONSE_TIMEOUT = 0.8
 
 type _Rejection = tuple[int, str]
 _INVALID: _Rejection = 400, "this is not a valid HTTP/1.1 request"
@@ -76,6 +79,7 @@ class HttpProtocol(HttpToolsProtocol):
     """
 
     server_state: ServerState
+    _answering: RequestResponseCycle | None = None
     _header_timer: asyncio.TimerHandle | None = None
     _header_bytes = 0
     _in_headers = False
@@ -87,6 +91,7 @@ class HttpProtocol(HttpToolsProtocol):
     def connection_made(self, transport: asyncio.Transport) -> None:  # type: ignore[override]  # as in its base
         super().connection_made(transport)
         self.flow = _PipelineFlow(transport, self.pipeline)
+        self._writer = ResponseWriter(transport, self.flow)
         # The first request may take as long as the next ones.
         self.timeout_keep_alive_task = self.loop.call_later(self.timeout_keep_alive, self.timeout_keep_alive_handler)
         if connection := transport.get_extra_info("ssl_object"):
@@ -177,18 +182,34 @@ class HttpProtocol(HttpToolsProtocol):
 
     def connection_lost(self, exc: Exception | None) -> None:
         self._stop_timers()
+        if self._answering is not None:  # uvicorn tells only the last of several pipelined requests
+            self._answering.disconnected = True
+            self._answering.message_event.set()
         super().connection_lost(exc)
+        self._writer.resume()
+
+    def _start_asgi_task(self, cycle: RequestResponseCycle, app: Any) -> None:
+        async def answer(scope: Scope, receive: Receive, send: Send) -> None:
+            await self._writer.run(app, scope, receive, send)
+            cycle.disconnected |= self.transport.is_closing()  # or uvicorn would log that the response is incomplete
+
+        self._answering = cycle
+        super()._start_asgi_task(cycle, answer)
+
+    def pause_writing(self) -> None:
+        super().pause_writing()
+        self._writer.pause()
+
+    def resume_writing(self) -> None:
+        super().resume_writing()
+        self._writer.resume()
 
     def shutdown(self) -> None:
         super().shutdown()
         if self.transport.is_closing():  # an idle TLS client may never close its side
             self.loop.call_later(_TLS_CLOSE_TIMEOUT, self.transport.abort)
         else:
-            self.loop.call_later(_UNREAD_RESPONSE_TIMEOUT, self._abort_if_unread)
-
-    def _abort_if_unread(self) -> None:
-        if self in self.connections and (self.flow.write_paused or self.transport.get_write_buffer_size()):
-            self.transport.abort()
+            self.loop.call_later(_LAST_RESPONSE_TIMEOUT, self._writer.stop)
 
     def _stop_timers(self) -> None:
         self._unset_keepalive_if_required()

@@ -159,7 +159,7 @@ class HttpServers:
             proxy_headers=False,
             backlog=_BACKLOG,
             timeout_keep_alive=_KEEP_ALIVE_SECONDS,
-            timeout_graceful_shutdown=1,
+            timeout_graceful_shutdown=3,
         )
         server = _Server(config)
         serving = asyncio.create_task(server.serve(sockets=[listener]))

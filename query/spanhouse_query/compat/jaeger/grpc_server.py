@@ -2,8 +2,8 @@
 
 import asyncio
 import time
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager, contextmanager
 from typing import Any
 from urllib.parse import unquote
 
@@ -18,11 +18,12 @@ from starlette.datastructures import Headers
 
 from spanhouse_query.compat.jaeger.app import NARROWING_HINT
 from spanhouse_query.compat.jaeger.grpc_methods import METHODS, parse_trace_request
-from spanhouse_query.compat.jaeger.messages import SERVICE, STREAMING, message_type
+from spanhouse_query.compat.jaeger.messages import SERVICE, message_type
 from spanhouse_query.http_api.admission import Admission, Call
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.operations import Operations
 from spanhouse_query.http_api.problems import Problem, problem_from_error
+from spanhouse_query.http_api.unsent_responses import FREE_BYTES, MAX_BYTES, UNSENT, Recipient, no_room
 from spanhouse_query.internal_telemetry.metrics import QueryMetrics
 
 Context = aio.ServicerContext[Any, Any]
@@ -41,7 +42,10 @@ _OPTIONS = (
     ("grpc.so_reuseport", 0),
     ("grpc.keepalive_permit_without_calls", 1),
     ("grpc.http2.min_ping_interval_without_data_ms", 5_000),
+    ("grpc.keepalive_time_ms", 30_000),  # closes the connection of a client that reads nothing
 )
+# The library cannot take a message back from a call that has stalled on a live connection, so these get only a share.
+_MAX_UNSENT_BYTES = MAX_BYTES // 4
 
 
 class JaegerGrpc:
@@ -87,26 +91,34 @@ class QueryService:
     def __init__(self, operations: Operations, metrics: QueryMetrics) -> None:
         self._operations = operations
         self._metrics = metrics
+        self._unsent_bytes = 0
 
     def handler(self) -> grpc.GenericRpcHandler:
-        handlers = {name: self._stream(name) if name in STREAMING else self._unary(name) for name in METHODS}
-        return grpc.method_handlers_generic_handler(SERVICE, handlers)
-
-    def _unary(self, name: str) -> grpc.RpcMethodHandler[Any, Any]:
-        async def method(request: bytes, context: Context) -> bytes:
-            async with self._observe(name, context):
-                return b"".join([message async for message in self._call(name, request, context)])
-            raise AssertionError  # the context manager has aborted the call
-
-        return grpc.unary_unary_rpc_method_handler(method)
+        return grpc.method_handlers_generic_handler(SERVICE, {name: self._stream(name) for name in METHODS})
 
     def _stream(self, name: str) -> grpc.RpcMethodHandler[Any, Any]:
+        """Serve a method as a stream, which tells when a message is sent. A unary response is a stream of one."""
+
         async def method(request: bytes, context: Context) -> AsyncIterator[bytes]:
             async with self._observe(name, context):
                 async for message in self._call(name, request, context):
-                    yield message
+                    with self._unsent(message):
+                        yield message
 
         return grpc.unary_stream_rpc_method_handler(method)
+
+    @contextmanager
+    def _unsent(self, message: bytes) -> Iterator[None]:
+        """Count a message until its client has taken it. Raises Problem if there is no room for it."""
+        has_share = len(message) <= FREE_BYTES or self._unsent_bytes < _MAX_UNSENT_BYTES
+        if not (has_share and UNSENT.make_room(len(message))):
+            raise no_room()
+        self._unsent_bytes += len(message)
+        try:
+            with UNSENT.hold(Recipient(), message):
+                yield
+        finally:
+            self._unsent_bytes -= len(message)
 
     @asynccontextmanager
     async def _observe(self, method: str, context: Context) -> AsyncIterator[None]:
