@@ -10,6 +10,7 @@ from spanhouse_query.interface.promql import (
     Scalar,
     String,
     Value,
+    charge_labels,
     hide_unknown,
     parse,
     run_query,
@@ -49,7 +50,9 @@ def as_matrix(value: Value) -> Matrix:
     """Return the series of a value that have samples. Raises BadExpression for a string."""
     if isinstance(value, String):
         raise BadExpression("the result is a string, but must be a number or an instant vector")
-    return Matrix.from_scalar(value.values) if isinstance(value, Scalar) else value.drop_empty()
+    matrix = Matrix.from_scalar(value.values) if isinstance(value, Scalar) else value.drop_empty()
+    charge_labels(matrix.labels)
+    return matrix
 
 
 def describe_error(error: Exception) -> str:

@@ -3,7 +3,7 @@
 Tenants can send templates through the API, and these run in the process that evaluates the rules of all tenants.
 """
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 
@@ -24,13 +24,19 @@ class MismatchError(ValueError):
 
 
 @contextmanager
-def limit_steps(max_steps: int) -> Iterator[None]:
-    """Limit the work of an expansion. A step is an operand, an iteration, or 16 characters that are processed."""
+def limit_steps(max_steps: int, on_end: Callable[[int], None] | None = None) -> Iterator[None]:
+    """Limit the work of an expansion. A step is an operand, an iteration, or 16 characters that are processed.
+
+    on_end: gets the number of steps that were spent.
+    """
     token = _steps_left.set(max_steps)
     try:
         yield
     finally:
+        steps = max_steps - _steps_left.get()
         _steps_left.reset(token)
+        if on_end:
+            on_end(steps)
 
 
 def spend(steps: int = 1, *, characters: int = 0) -> None:

@@ -1,6 +1,6 @@
 """Expands a parsed template with data."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import chain
 
 from spanhouse_runtime.templates.errors import TemplateError, limit_steps, spend
@@ -32,11 +32,12 @@ def expand(
     output: Output,
     max_steps: int,
     variables: Mapping[str, object] | None = None,
+    on_end: Callable[[int], None] | None = None,
 ) -> str:
-    """Return the text of a template. Raises TemplateError."""
+    """Return the text of a template. Raises TemplateError. on_end: gets the number of steps that were spent."""
     execution = _Execution(definitions, functions, output, template.source, {"$": data, **(variables or {})})
     try:
-        with limit_steps(max_steps):
+        with limit_steps(max_steps, on_end):
             execution.run(template.body, data)
     except (ValueError, OverflowError) as error:
         raise TemplateError.at(execution.source, execution.offset, error) from error

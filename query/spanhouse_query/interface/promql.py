@@ -3,7 +3,7 @@
 from spanhouse_query.metrics.promql import LOOKBACK, BadExpression, QueryError, parse, run_query
 from spanhouse_query.metrics.promql.dry_run import dry_run, find_unsupported
 from spanhouse_query.metrics.promql.evaluator import Evaluator
-from spanhouse_query.metrics.promql.formatting import format_number
+from spanhouse_query.metrics.promql.formatting import charge_labels, format_number
 from spanhouse_query.metrics.promql.functions import FUNCTIONS
 from spanhouse_query.metrics.promql.missing_calls import hide_unknown
 from spanhouse_query.metrics.promql.modifiers import format_expression

@@ -1,22 +1,25 @@
 """Limits on the computation of each request.
 
-ClickHouse limits its own queries. This module limits what numpy does with their results. A request charges the
-estimated cost to its budget before it allocates memory. Small requests run at once. Large requests wait in a
-ComputationQueue, so that neither a few large requests nor a single tenant delay all others.
+ClickHouse limits its own queries. This module limits what Python does with their results. A request charges the
+estimated operations to its budget before it allocates memory, and the bytes of the text that it makes. Small requests
+run at once. Large requests wait in a ComputationQueue, so that neither a few large requests nor a single tenant delay
+all others.
 """
 
 import asyncio
 import math
 import threading
 import time
-from collections.abc import Callable, Coroutine, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Coroutine, Iterable, Iterator
+from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from functools import wraps
+from itertools import batched
 from typing import Any
 
 import anyio
+from anyio import from_thread
 
 from spanhouse_query.store_access.computation_queue import LARGE_COMPUTATIONS, ComputationQueue
 from spanhouse_query.store_access.free_memory import require_memory
@@ -27,11 +30,17 @@ SMALL_REQUEST = MAX_OPERATIONS // 100
 """Operations up to which a request does not wait in the queue."""
 OPERATIONS_PER_CELL = 100
 """Cost of a cell of a result: cells are copied several times, and memory is slower than addition."""
+OPERATIONS_PER_LABEL = 200
+"""Cost of a step in Python, such as to look up a label."""
+MAX_TEXT_BYTES = 128 << 20
+"""Limit for the labels and lines that one request computes, and for the labels in its answer."""
 _BYTES_PER_CELL = 32  # with its copies
+_ITEMS_PER_CHECK = 1000
+_ADVICE = "use a longer step, a shorter window or range, or fewer series"
 
 
 class ComputationTooLarge(Exception):
-    """Raised if a request would need more than MAX_OPERATIONS."""
+    """Raised if a request would exceed a limit of its budget. The message names the limit."""
 
 
 class ComputationCancelled(Exception):
@@ -40,7 +49,7 @@ class ComputationCancelled(Exception):
 
 @dataclass(eq=False)
 class ComputeBudget:
-    """Operations and time that the computation of one request may use, in all of its threads.
+    """Operations, text and time that the computation of one request may use, in all of its threads.
 
     deadline: time by the clock `time.monotonic`.
     """
@@ -49,6 +58,7 @@ class ComputeBudget:
     deadline: float
     queue: ComputationQueue = LARGE_COMPUTATIONS
     operations: int = 0
+    text_bytes: int = 0
     has_slot: bool = False
     _is_cancelled: bool = False
     _lock: threading.Lock = field(default_factory=threading.Lock)
@@ -64,12 +74,12 @@ class ComputeBudget:
         if time.monotonic() >= self.deadline:
             raise TimeoutError
 
-    def charge(self, count: int, cost: int, description: str) -> None:
+    def charge(self, count: int, cost: int, description: str, advice: str = _ADVICE) -> None:
         """Add the cost of planned work to the operations of the request. A large request then waits for its turn.
 
         count: number of units of work.
         cost: number of operations for each unit.
-        description: the amount of work in words, for the error message.
+        description: the amount of work in words, for the error message. advice: how to avoid the error.
 
         Raises ComputationTooLarge above the limit, TooManyComputations if too many large requests wait, or the
         exceptions of `check_deadline`.
@@ -80,12 +90,21 @@ class ComputeBudget:
             if self.operations > MAX_OPERATIONS:
                 raise ComputationTooLarge(
                     f"the query would compute {description}, which exceeds the limit of "
-                    f"{MAX_OPERATIONS // cost:,} for one query; use a longer step, a shorter window or range, "
-                    "or fewer series"
+                    f"{MAX_OPERATIONS // cost:,} for one query; {advice}"
                 )
             if self.operations > SMALL_REQUEST and not self.has_slot:
                 self.queue.acquire(self)
                 self.has_slot = True
+
+    def charge_text(self, size: int, description: str) -> None:
+        """Add bytes to the text of the request. Raises ComputationTooLarge, or the exceptions of `check_deadline`."""
+        self.check_deadline()
+        self.text_bytes += size
+        if self.text_bytes > MAX_TEXT_BYTES:
+            raise ComputationTooLarge(
+                f"{description} exceed the limit of {MAX_TEXT_BYTES >> 20} MiB for the text of one query; "
+                "select fewer series or records, or use shorter labels"
+            )
 
     def cancel(self) -> None:
         """Cancel the computation. Each thread of the request raises ComputationCancelled at its next check."""
@@ -116,10 +135,10 @@ def limit_computation(tenant: str, seconds: float) -> Iterator[ComputeBudget]:
         budget.close()
 
 
-def charge(count: int, cost: int, description: str) -> None:
+def charge(count: int, cost: int, description: str, advice: str = _ADVICE) -> None:
     """Add the cost of planned work to the operations of the current request; see `ComputeBudget.charge`."""
     if budget := _current.get():
-        budget.charge(count, cost, description)
+        budget.charge(count, cost, description, advice)
 
 
 def charge_cells(rows: int, columns: int) -> None:
@@ -128,11 +147,26 @@ def charge_cells(rows: int, columns: int) -> None:
     require_memory(rows * columns * _BYTES_PER_CELL)
 
 
+def charge_text(size: int, description: str) -> None:
+    """Charge the current request for bytes of text. description: a plural noun for the error message."""
+    if budget := _current.get():
+        budget.charge_text(size, description)
+
+
 def check_deadline() -> None:
     """Raise an exception if the current request is late, cancelled or out of memory. Long loops call this often."""
     if budget := _current.get():
         budget.check_deadline()
+        with suppress(anyio.NoEventLoopError):  # outside of a worker thread
+            from_thread.check_cancelled()  # after a disconnect, the request still waits for this thread
         require_memory()
+
+
+def checked[Item](items: Iterable[Item]) -> Iterator[Item]:
+    """Iterate over items that each take little work, and call `check_deadline` now and then."""
+    for batch in batched(items, _ITEMS_PER_CHECK, strict=False):
+        check_deadline()
+        yield from batch
 
 
 async def within_deadline[Result](work: Coroutine[Any, Any, Result]) -> Result:

@@ -18,6 +18,7 @@ from spanhouse_query.filters.similar_names import find_similar_names
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.metrics.promql import BadExpression
 from spanhouse_query.metrics.series import Matcher
+from spanhouse_query.store_access.compute_budget import ComputationTooLarge
 from spanhouse_query.store_access.time_range import TimeRange
 
 _MAX_SECONDS = 2
@@ -26,7 +27,7 @@ _SAMPLE_RECORDS = 100
 
 async def explain_empty_result(context: RequestContext, queries: Iterable[LogQuery]) -> list[str]:
     """Return a warning about the first label that is missing in the reader's time range, if one is found in time."""
-    with anyio.move_on_after(_MAX_SECONDS), suppress(StoreError, BadExpression):
+    with anyio.move_on_after(_MAX_SECONDS), suppress(StoreError, BadExpression, ComputationTooLarge):
         for query in queries:
             is_selected = await has_records(context, LogQuery(query.selector))
             if warning := await (_explain_stages if is_selected else _explain_selector)(context, query):

@@ -29,6 +29,7 @@ from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.metrics.promql import BadExpression
 from spanhouse_query.metrics.promql.parser import selector_of, selectors_in, walk
 from spanhouse_query.metrics.series import Matcher
+from spanhouse_query.store_access.compute_budget import ComputationTooLarge
 
 _MAX_SECONDS = 2
 _SAMPLE_RECORDS = 1000
@@ -49,7 +50,7 @@ def guess_pitfalls(tree: nodes.Expr) -> list[str]:
 async def find_pitfalls(context: RequestContext, tree: LogQuery | nodes.Expr) -> list[str]:
     """Return the warnings about a query in the reader's time range that are found in time."""
     warnings: dict[str, None] = {}
-    with anyio.move_on_after(_MAX_SECONDS), suppress(StoreError, BadExpression):
+    with anyio.move_on_after(_MAX_SECONDS), suppress(StoreError, BadExpression, ComputationTooLarge):
         async for warning in search_pitfalls(context, tree):
             warnings[warning] = None
     return list(warnings)

@@ -22,7 +22,7 @@ from spanhouse_query.http_api.parameters import MAX_POINTS
 from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.metrics.clickhouse.matchers import match_groups
 from spanhouse_query.metrics.promql import LOOKBACK, BadExpression
-from spanhouse_query.metrics.promql.formatting import format_numbers
+from spanhouse_query.metrics.promql.formatting import charge_labels, charge_values, format_numbers
 from spanhouse_query.metrics.promql.functions import FUNCTIONS
 from spanhouse_query.metrics.promql.parser import selector_of
 from spanhouse_query.metrics.promql.selectors import SelectorReader
@@ -30,6 +30,7 @@ from spanhouse_query.metrics.promql.values import Scalar, String
 from spanhouse_query.metrics.promql.worker_thread import EventLoopCaller, run_in_worker
 from spanhouse_query.metrics.series import Grouping, Matrix, Steps, WindowQuery, identity
 from spanhouse_query.metrics.series.annotations import Annotations, collect_annotations
+from spanhouse_query.store_access.compute_budget import within_deadline
 from spanhouse_query.store_access.time_range import MAX_STORED_TIME, TimeRange
 
 _DEFAULT_POINTS = 250
@@ -125,7 +126,7 @@ async def _evaluate(context: RequestContext, tree: Expr, steps: Steps, *, is_ins
         return "vector", [{"metric": labels, "value": point} for labels, (point,) in series]
 
     try:
-        result_type, result = await run_in_worker(evaluate)
+        result_type, result = await within_deadline(run_in_worker(evaluate))
     except _TooManySeries as error:
         raise BadExpression("; ".join([str(error), *await find_pitfalls(context, tree)])) from None
     warnings = []
@@ -147,6 +148,8 @@ async def _warn_of_pitfalls(context: RequestContext, tree: LogQuery | Expr) -> l
 def _format(matrix: Matrix, steps: Steps) -> list[tuple[dict[str, str], list[tuple[float, str]]]]:
     if len(matrix.labels) > _MAX_SERIES:
         raise _TooManySeries(f"the result has more than {_MAX_SERIES} series; use sum by (…) with fewer labels")
+    charge_labels(matrix.labels)
+    charge_values(int(np.count_nonzero(matrix.present)))
     seconds, series = steps.instants / 1000, []
     for labels, values, present in zip(matrix.labels, matrix.values, matrix.present, strict=True):
         texts = format_numbers(np.ascontiguousarray(values[present]))

@@ -8,8 +8,7 @@ import orjson
 from anyio import to_thread
 
 from spanhouse_query.filters.compile import Condition
-from spanhouse_query.metrics.promql import BadExpression
-from spanhouse_query.store_access.compute_budget import check_deadline
+from spanhouse_query.store_access.compute_budget import ComputationTooLarge, charge_text, check_deadline
 from spanhouse_query.store_access.reader import Reader
 
 _MAX_LOOKUP_ROWS = 50_000
@@ -20,6 +19,7 @@ _MAX_LENGTH_WITH_REPEATS = 3_000_000
 # Short SQL keeps its repeats, because a shared value is also computed for the records that do not need it.
 _MIN_LENGTH_TO_SHORTEN = 30_000
 _MIN_SHARED_LENGTH = 300
+_RESULTS = "the results of templates"
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,6 +50,7 @@ class Statement:
         self._placeholders: dict[tuple[str, str], str] = {}
         self._lookups: dict[tuple[str, object], _Lookup] = {}
         self._shared: set[str] = set()
+        self._result_bytes = 0
 
     def bind(self, value: Any, type_: str = "String") -> str:
         """Return a placeholder. Equal values share it, so that ClickHouse computes equal expressions once."""
@@ -95,7 +96,7 @@ class Statement:
         return f"transform(cityHash64({array}), {{{name}_keys:Array(UInt64)}}, {{{name}_texts:Array(String)}}, '')"
 
     async def where(self, reader: Reader, outputs: str = "") -> Condition:
-        """Return the condition, with all parameters that it and the SQL in `outputs` need. Raises BadExpression."""
+        """Return the condition, with all parameters that it and the SQL in `outputs` need."""
         sql = limit_length(self._join(self.conditions) + outputs, _MAX_SQL_LENGTH)
         conditions = list(self.conditions)
         for lookup in self._lookups.values():
@@ -104,6 +105,7 @@ class Statement:
             await self._fill(reader, lookup)
             if lookup.table == "logs":  # records can arrive in the meantime
                 conditions.append(f"cityHash64({lookup.inputs}) IN {{{lookup.name}_keys:Array(UInt64)}}")
+        charge_text(self._result_bytes, _RESULTS)
         return Condition(self._join(conditions), self.parameters)
 
     def _join(self, conditions: Sequence[str]) -> str:
@@ -121,9 +123,12 @@ SELECT cityHash64(inputs), inputs
 FROM (SELECT DISTINCT {self.shorten(lookup.inputs)} AS inputs FROM {lookup.table} WHERE {self._join(lookup.conditions)})
 LIMIT {_MAX_LOOKUP_ROWS + 1}"""
         settings = {"max_result_bytes": 2 * _MAX_LOOKUP_BYTES}
+        # The results of earlier lookups are sent again.
+        charge_text(self._result_bytes, _RESULTS)
         lines = await reader.json_lines(sql, settings=settings, **self.parameters)
         keys, texts = await to_thread.run_sync(_convert_all, lookup, lines)
         self.parameters |= {f"{lookup.name}_keys": keys, f"{lookup.name}_texts": texts}
+        self._result_bytes += sum(map(len, texts))
 
 
 def _convert_all(lookup: _Lookup, lines: Sequence[bytes]) -> tuple[list[int], list[str]]:
@@ -131,7 +136,7 @@ def _convert_all(lookup: _Lookup, lines: Sequence[bytes]) -> tuple[list[int], li
     for line in lines:
         if len(lines) > _MAX_LOOKUP_ROWS or size > _MAX_LOOKUP_BYTES:
             limit = f"{_MAX_LOOKUP_ROWS:,} values or {_MAX_LOOKUP_BYTES >> 20} MiB"
-            raise BadExpression(f"{lookup.subject} exceed {limit}; filter before them, or ask for a shorter time")
+            raise ComputationTooLarge(f"{lookup.subject} exceed {limit}; filter before them, or ask for a shorter time")
         check_deadline()
         key, inputs = orjson.loads(line)
         data = lookup.convert(inputs).encode(errors="replace")
@@ -142,9 +147,12 @@ def _convert_all(lookup: _Lookup, lines: Sequence[bytes]) -> tuple[list[int], li
 
 
 def limit_length(sql: str, limit: int = _MAX_LENGTH_WITH_REPEATS) -> str:
-    """Return SQL unless it is too long. Each stage repeats the SQL of those before it. Raises BadExpression."""
+    """Return SQL unless it is too long. Each stage repeats the SQL of those before it. Raises ComputationTooLarge."""
     if len(sql) > limit:
-        raise BadExpression("the pipeline is too complex; use fewer labels, or fewer stages that parse or format")
+        raise ComputationTooLarge(
+            f"the pipeline is too complex: its SQL exceeds the limit of {limit:,} characters; "
+            "use fewer labels, or fewer stages that parse or format"
+        )
     return sql
 
 

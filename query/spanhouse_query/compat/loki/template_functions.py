@@ -36,6 +36,16 @@ def _on_texts(function: Callable[[str, str], object]) -> Callable[[str, str], ob
     return typed
 
 
+def _trimming(strip: Callable[[str, str], str]) -> Callable[[str, str], str]:
+    """Declare a function of a text and the characters to remove, all of which are searched for each one of the text."""
+
+    def trim(text: str, characters: str) -> str:
+        spend(characters=len(text) * (len(characters) // 64))
+        return strip(text, characters)
+
+    return trim
+
+
 def _float(value: Any) -> float:
     try:
         return float(value)
@@ -45,7 +55,8 @@ def _float(value: Any) -> float:
 
 def _integer(value: object) -> int:
     """Convert a value to 64 bits, which also keeps products small."""
-    number = int(str(value)) if str(value).removeprefix("-").isdecimal() else int(_float(value))
+    text = str(value) if isinstance(value, str | int) else ""
+    number = int(text) if text.removeprefix("-").isdecimal() else int(_float(value))
     return (number + 2**63) % 2**64 - 2**63
 
 
@@ -167,16 +178,16 @@ FUNCTIONS: Functions = {
     **dict.fromkeys(("upper", "ToUpper"), string_function(str.upper)),
     **dict.fromkeys(("trim", "TrimSpace"), string_function(str.strip)),
     "title": string_function(lambda text: re.sub(r"\b\w", lambda letter: letter[0].upper(), text)),
-    "trimAll": _on_texts(str.strip),
+    "trimAll": _on_texts(_trimming(str.strip)),
     "trimPrefix": _on_texts(str.removeprefix),
     "trimSuffix": _on_texts(str.removesuffix),
     "contains": _on_texts(operator.contains),
     "hasPrefix": _on_texts(str.startswith),
     "hasSuffix": _on_texts(str.endswith),
     # These older functions take the text first.
-    "Trim": _on_texts(lambda characters, text: text.strip(characters)),
-    "TrimLeft": _on_texts(lambda characters, text: text.lstrip(characters)),
-    "TrimRight": _on_texts(lambda characters, text: text.rstrip(characters)),
+    "Trim": _trimming(str.strip),
+    "TrimLeft": _trimming(str.lstrip),
+    "TrimRight": _trimming(str.rstrip),
     "TrimPrefix": _on_texts(lambda prefix, text: text.removeprefix(prefix)),
     "TrimSuffix": _on_texts(lambda suffix, text: text.removesuffix(suffix)),
     "Replace": _replace_some,

@@ -12,12 +12,15 @@ from spanhouse_runtime.templates.times import Time
 from spanhouse_runtime.templates.values import Functions, StringMap
 
 from spanhouse_query.compat.loki.template_functions import FUNCTIONS
+from spanhouse_query.store_access.compute_budget import charge
 
 LINE, TIMESTAMP = "__line__", "__timestamp__"
 FAILED = "\x1a<failed>"
 """The result of a template that fails for a record."""
 _MAX_CHARACTERS = 131_072
 _MAX_STEPS = 100_000
+_STEPS_PER_CHARGE = 10_000
+_OPERATIONS_PER_STEP = 1000
 
 _record: ContextVar[StringMap] = ContextVar("record")
 _FUNCTIONS: Functions = {
@@ -33,17 +36,28 @@ class LineTemplate:
     def __init__(self, text: str) -> None:
         self._template, self._definitions = parse(text, _FUNCTIONS)
         self.inputs = tuple(dict.fromkeys(_inputs(self._template.body, (".", "$"))))
+        self._uncharged_steps = 0
 
     def expand(self, values: Sequence[str]) -> str:
         """Return the text for the values of the inputs, or FAILED."""
         record = StringMap(zip(self.inputs, values, strict=True))
         token = _record.set(record)
         try:
-            return expand(self._template, self._definitions, _FUNCTIONS, record, Output(_MAX_CHARACTERS), _MAX_STEPS)
+            output = Output(_MAX_CHARACTERS)
+            return expand(
+                self._template, self._definitions, _FUNCTIONS, record, output, _MAX_STEPS, on_end=self._charge
+            )
         except TemplateError:
             return FAILED
         finally:
             _record.reset(token)
+
+    def _charge(self, steps: int) -> None:
+        """Charge the request for an expansion. Its steps include the text that functions read and make."""
+        self._uncharged_steps += steps
+        if self._uncharged_steps >= _STEPS_PER_CHARGE:
+            steps, self._uncharged_steps = self._uncharged_steps, 0
+            charge(steps, _OPERATIONS_PER_STEP, "one more step of a template", "filter before it, or simplify it")
 
     def as_concatenation(self) -> list[str | Field] | None:
         """Return the texts and inputs of a template that only joins them, or None."""

@@ -20,6 +20,7 @@ from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.metrics.clickhouse.matchers import match_groups
 from spanhouse_query.metrics.promql import LOOKBACK, BadExpression, parse, run_query
 from spanhouse_query.metrics.promql.evaluator import Evaluator
+from spanhouse_query.metrics.promql.formatting import charge_labels
 from spanhouse_query.metrics.promql.missing_calls import hide_unknown
 from spanhouse_query.metrics.promql.modifiers import format_expression
 from spanhouse_query.metrics.promql.parser import is_range_vector, strip_parentheses
@@ -75,16 +76,22 @@ async def _run(
         raise BadExpression('invalid parameter "lookback_delta": it must be longer than 0')
     max_timeout = context.reader.store.queries.limits.seconds
     timeout = parse_duration("timeout", parameters.timeout, 0) / 1000
+
+    def evaluate_and_limit(evaluator: Evaluator) -> dict[str, Any]:
+        response = evaluate(evaluator)
+        if response["resultType"] in ("vector", "matrix"):
+            response["result"] = apply_limit(response["result"], parameters.limit)
+            charge_labels(series["metric"] for series in response["result"])
+        return response
+
     response = await run_query(
         MetricsAndAnalyses(context),
         partial(match_groups, context.reader),
         steps,
-        evaluate,
+        evaluate_and_limit,
         lookback=lookback,
         max_seconds=min(timeout, max_timeout) if timeout > 0 else max_timeout,
     )
-    if response["resultType"] in ("vector", "matrix"):
-        response["result"] = apply_limit(response["result"], parameters.limit)
     if parameters.stats:
         response["stats"] = {"timings": dict.fromkeys(("evalTotalTime", "execTotalTime"), context.reader.elapsed)}
     return response

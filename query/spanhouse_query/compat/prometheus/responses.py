@@ -7,16 +7,11 @@ from typing import Any
 import numpy as np
 import orjson
 
-from spanhouse_query.metrics.promql.formatting import format_number, format_numbers, histograms_as_json
+from spanhouse_query.metrics.promql.formatting import charge_values, format_number, format_numbers, histograms_as_json
 from spanhouse_query.metrics.promql.values import Scalar, String, Value
 from spanhouse_query.metrics.series import Matrix, RawSeries, Steps, identity
 from spanhouse_query.metrics.series.annotations import add_warning
 from spanhouse_query.store_access import compute_budget
-from spanhouse_query.store_access.free_memory import require_memory
-
-_OPERATIONS_PER_VALUE = 1000
-"""Cost for `compute_budget` of a value in a response, mostly for the memory of its text."""
-_BYTES_PER_VALUE = 100  # of its text, with the copies
 
 
 def apply_limit[T](items: list[T], limit: int) -> list[T]:
@@ -45,9 +40,7 @@ def instant_response(value: Value, steps: Steps) -> dict[str, Any]:
 
 def range_response(matrix: Matrix, steps: Steps) -> dict[str, Any]:
     """Convert the result of a PromQL range query to the JSON of Prometheus' API. Series are sorted by labels."""
-    count = int(np.count_nonzero(matrix.present))
-    compute_budget.charge(count, _OPERATIONS_PER_VALUE, f"an answer of {count:,} values")
-    require_memory(count * _BYTES_PER_VALUE)
+    charge_values(int(np.count_nonzero(matrix.present)))
     timestamps = [to_seconds(instant) for instant in steps.instants.tolist()]
     prefixes = np.array([f'[{timestamp},"' for timestamp in timestamps], object)
     histograms = histograms_as_json(matrix.histograms)
@@ -70,8 +63,10 @@ def range_response(matrix: Matrix, steps: Steps) -> dict[str, Any]:
 
 def raw_response(series: Sequence[RawSeries]) -> dict[str, Any]:
     """Convert the samples of a PromQL range vector, such as `up[5m]`, to the JSON of Prometheus' API."""
+    charge_values(sum(len(s.ts) for s in series))
     result = []
     for s in series:
+        compute_budget.check_deadline()
         timestamps = [to_seconds(timestamp) for timestamp in s.ts.tolist()]
         if s.histograms is not None:
             histograms = histograms_as_json(s.histograms)

@@ -21,6 +21,7 @@ from spanhouse_query.filters.traceql import MetricsCalculation, MetricsQuery, Se
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import align_to_step
 from spanhouse_query.http_api.problems import invalid_parameter
+from spanhouse_query.store_access.compute_budget import stops_at_deadline
 from spanhouse_query.store_access.time_range import TimeRange
 
 _MAX_SERIES = 1000
@@ -28,6 +29,7 @@ _MAX_SERIES = 1000
 _MAX_POINTS = 250_000
 
 
+@stops_at_deadline
 async def tempo_query_range(context: RequestContext, parameters: RangeParameters) -> Response:
     """Answer for whole steps. With `compare` the numbers are those of the requested range instead."""
     query = _query(parameters)
@@ -43,6 +45,7 @@ async def tempo_query_range(context: RequestContext, parameters: RangeParameters
     return _answer(context, [_range_series(one, time_range.start, step) for one in series], is_partial)
 
 
+@stops_at_deadline
 async def tempo_query(context: RequestContext, parameters: InstantParameters) -> Response:
     time_range = parameters.range
     length = time_range.end - time_range.start

@@ -135,7 +135,7 @@ def _count_values(matrix: Matrix, key: LabelKey, parameter: Value | None) -> Mat
     steps = matrix.shape[1]
     row, step = np.nonzero(matrix.present)
     distinct, value = np.unique(matrix.values[row, step], return_inverse=True)
-    texts = [format_number(number, plain=True) for number in distinct.tolist()]
+    texts = [_format_value(number) for number in distinct.tolist()]
     if matrix.histograms is not None:
         text_by_cell = format_histograms(matrix.histograms)
         numbers = {text: number for number, text in enumerate(dict.fromkeys(text_by_cell.values()), len(texts))}
@@ -144,15 +144,25 @@ def _count_values(matrix: Matrix, key: LabelKey, parameter: Value | None) -> Mat
         value = np.append(value, np.array([numbers[text] for text in text_by_cell.values()], np.int64))
         texts += numbers
     size = max(len(texts), 1)
-    pairs, pair = np.unique(row * size + value, return_inverse=True)
+    group_labels, group_of_row = group_series(matrix.labels, key)
+    pairs, pair = np.unique(group_of_row[row] * size + value, return_inverse=True)
+    # Each pair of a group and a value gets a copy of the labels.
+    label_sizes = np.array([labels.__sizeof__() for labels in group_labels], np.int64)
+    compute_budget.charge_text(int(label_sizes[pairs // size].sum()), "the labels of count_values")
     labels_of_pairs = [
-        {**matrix.labels[series], parameter.text: texts[number]}
-        for series, number in (divmod(number, size) for number in pairs.tolist())
+        {**group_labels[place], parameter.text: texts[number]}
+        for place, number in (divmod(number, size) for number in compute_budget.checked(pairs.tolist()))
     ]
     labels, group = group_series(labels_of_pairs, key)
     compute_budget.charge_cells(len(labels), steps)
     counts = np.bincount(group[pair] * steps + step, minlength=len(labels) * steps).reshape(len(labels), steps)
     return Matrix(labels, counts.astype(np.float64), counts > 0)
+
+
+def _format_value(number: float) -> str:
+    text = format_number(number, plain=True)
+    compute_budget.charge_text(text.__sizeof__(), "the labels of count_values")
+    return text
 
 
 def _numbers(parameter: Value | None) -> Floats:

@@ -1,7 +1,7 @@
 """Numbers, label sets and native histograms in the notation of Prometheus."""
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 import numpy as np
@@ -11,10 +11,31 @@ from spanhouse_query.metrics.series import METRIC_NAME, Labels, identity
 from spanhouse_query.metrics.series.arrays import Floats
 from spanhouse_query.metrics.series.native_histograms.arithmetic import bucket_bounds
 from spanhouse_query.metrics.series.native_histograms.matrix import HistogramMatrix
+from spanhouse_query.store_access.compute_budget import MAX_TEXT_BYTES, charge, charge_text
+from spanhouse_query.store_access.free_memory import require_memory
 
 # Codes of the bounds that belong to a bucket, and their notation.
 _LEFT_OPEN, _RIGHT_OPEN, _CLOSED = 0, 1, 3
 _BRACKETS = {_LEFT_OPEN: ("(", "]"), _RIGHT_OPEN: ("[", ")"), _CLOSED: ("[", "]")}
+_OPERATIONS_PER_VALUE = 1000
+"""Cost for `compute_budget` of a value in a response, mostly for the memory of its text."""
+_BYTES_PER_VALUE = 100  # of its text, with the copies
+
+
+def charge_values(count: int) -> None:
+    """Charge the request for the values of its answer."""
+    charge(count, _OPERATIONS_PER_VALUE, f"an answer of {count:,} values")
+    require_memory(count * _BYTES_PER_VALUE)
+
+
+def charge_labels(series: Iterable[Labels]) -> None:
+    """Charge the request for the labels of a result. Series can share a long label, which each then writes out."""
+    size = 0
+    for labels in series:
+        size += len(orjson.dumps(labels))
+        if size > MAX_TEXT_BYTES:
+            break
+    charge_text(size, "the labels of the result")
 
 
 def format_number(value: float, *, plain: bool = False) -> str:

@@ -16,13 +16,17 @@ from spanhouse_query.metrics.series.selector import POINT_LABELS, MatchOperator
 
 _MATCH_OPERATORS: dict[str, MatchOperator] = {"Equal": "=", "NotEqual": "!=", "Re": "=~", "NotRe": "!~"}
 # Strings and comments. A string without an end is accepted: to search on from each quote would take quadratic time.
-_STRING = re.compile(r"""`([^`]*)`|"(?:[^"\\\n]|\\.)*"?|'(?:[^'\\\n]|\\.)*'?|#[^\n]*""")
+_STRING = re.compile(r"""`([^`]*)`|"(?:[^"\\\n]++|\\.)*+"?|'(?:[^'\\\n]++|\\.)*+'?|#[^\n]*""")
 _MATCHERS = re.compile(r"\{[^{}]*\}")
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _AT_BEFORE_1970 = re.compile(r"@\s*-")
 # What nests expressions. The parser is slow for deep trees, and very deep ones overflow its stack and end the process.
 _NESTING = re.compile(r"[(\[+*/%^<>-]|[=!]=|\b(?:and|or|unless|atan2)\b", re.IGNORECASE)
 _MAX_NESTING = 400
+# The parser copies the text below each of them.
+_MAX_COPIED = 20_000_000
+# Each label in a list is looked up in each series.
+_MAX_COMMAS = 2_000
 # The parser recurses at each escape and comment, and 40,000 overflow its stack.
 _MAX_ESCAPES = 5_000
 # ClickHouse rejects statements with ten times as many.
@@ -47,8 +51,11 @@ def parse(text: str) -> nodes.Expr:
     if _AT_BEFORE_1970.search(without_strings):
         raise BadExpression('invalid parameter "query": the @ modifier does not support times before 1970')
     escaped = _STRING.sub(_escape_raw_string, text)
-    nesting = sum(1 for _ in _NESTING.finditer(_MATCHERS.sub(" ", without_strings)))
+    without_matchers = _MATCHERS.sub(" ", without_strings)
+    nesting = sum(1 for _ in _NESTING.finditer(without_matchers))
     _check_count(nesting, "brackets and operators", _MAX_NESTING)
+    _check_count(len(text), f"characters with {nesting} brackets and operators", _MAX_COPIED // max(nesting, 1))
+    _check_count(without_matchers.count(","), "commas between arguments and labels", _MAX_COMMAS)
     _check_count(escaped.count("\\") + escaped.count("#"), "escapes and comments", _MAX_ESCAPES)
     marked = mark_modifiers(escaped, _STRING.sub(_blank, escaped))
     try:

@@ -13,6 +13,7 @@ from spanhouse_query.metrics.series.labels import Identity, LabelKey, Labels, id
 from spanhouse_query.metrics.series.matrix import Matrix
 from spanhouse_query.metrics.series.native_histograms.arithmetic import scale_histograms, sum_rows
 from spanhouse_query.metrics.series.source import Aggregation, Grouping
+from spanhouse_query.store_access.compute_budget import checked
 
 # The operation and the value that stands for an absent number: zero adds nothing, and fmin and fmax ignore NaN.
 _OPERATIONS: dict[Aggregation, tuple[np.ufunc, float]] = {
@@ -114,7 +115,7 @@ def group_series(series: Sequence[Labels], key: LabelKey) -> tuple[list[Labels],
     number_by_id: dict[int, int] = {}  # series of a selection share label objects, which saves calls of `key`
     group_labels: list[Labels] = []
     group = np.empty(len(series), np.int64)
-    for row, labels in enumerate(series):
+    for row, labels in enumerate(checked(series)):
         number = number_by_id.get(id(labels), -1)
         if number < 0:
             own = key(labels)

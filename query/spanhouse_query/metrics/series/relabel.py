@@ -10,6 +10,7 @@ from spanhouse_query.metrics.series.arrays import Integers
 from spanhouse_query.metrics.series.labels import LabelKey, Labels, identity
 from spanhouse_query.metrics.series.matrix import Matrix
 from spanhouse_query.metrics.series.native_histograms.arithmetic import sum_rows
+from spanhouse_query.store_access.compute_budget import checked
 
 
 class DuplicateLabels(Exception):
@@ -26,7 +27,7 @@ def relabel(matrix: Matrix, key: LabelKey) -> Matrix:
 
     key: returns the new labels of a series. Raises DuplicateLabels if merged series have samples at the same time step.
     """
-    labels = [key(own) for own in matrix.labels]
+    labels = [key(own) for own in checked(matrix.labels)]
     if len({identity(own) for own in labels}) == len(labels):
         return replace(matrix, labels=labels)
     return merge_rows(matrix, *group_series(matrix.labels, key))

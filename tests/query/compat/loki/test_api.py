@@ -190,7 +190,6 @@ def test_other_tenants_get_nothing(loki):
         ('{a="b"} |= ip("10.1")', "address"),
         ('{a=~"("}', "regular expression"),
         ('{a="b"} |~ "("', "regular expression"),
-        ('{a="b"}' + ' | logfmt | line_format "{{.a}}{{.b}}"' * 20, "too complex"),
         ('sum({a="b"})', "count_over_time"),
         ('increase({a="b"}[1m])', "count_over_time"),
         ('label_replace(vector(1), "a", "b", "c", "(")', "regular expression"),

@@ -322,7 +322,7 @@ def test_template_with_functions_is_limited_only_where_it_decides_the_result(lok
     assert len(loki.result(query, limit=2)[0]["values"]) == 2
     assert loki.vector(f"sum(count_over_time({query} [1m]))") == {"": 3}
     response = loki.get(query=query + ' |= "get"')
-    assert (response.status_code, "exceed 2 values" in response.text) == (400, True)
+    assert (response.status_code, "exceed 2 values" in response.text) == (422, True)
 
 
 @pytest.mark.slow

@@ -16,8 +16,11 @@ from spanhouse_query.metrics.series import METRIC_NAME, LabelKey, Labels, Matrix
 from spanhouse_query.metrics.series.arrays import Bools
 from spanhouse_query.metrics.series.labels import Identity
 from spanhouse_query.metrics.series.relabel import DuplicateLabels, merge_duplicates
+from spanhouse_query.store_access.compute_budget import charge, charge_cells, checked
 
 type Rows = NDArray[np.intp]
+
+_OPERATIONS_PER_PAIR = 20_000  # for its labels
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,7 +75,7 @@ def apply_to_matches(
     drops_name = operator in ARITHMETIC or returns_bool
     labels = [
         _result_labels(many.labels[row], single.labels[other], matching, drops_name=drops_name)
-        for row, other in zip(many_rows.tolist(), single_rows.tolist(), strict=True)
+        for row, other in checked(zip(many_rows.tolist(), single_rows.tolist(), strict=True))
     ]
     try:
         if result.present.sum() < has_both.sum():  # pairs that a comparison drops have to be unique too
@@ -90,7 +93,7 @@ def _group_single_side(single: Matrix, matching: VectorMatching, *, side: str) -
     sample at the same time step.
     """
     groups: dict[Identity, list[int]] = {}
-    for row, labels in enumerate(single.labels):
+    for row, labels in enumerate(checked(single.labels)):
         groups.setdefault(identity(matching.key(labels)), []).append(row)
     for group, rows in groups.items():
         if len(rows) > 1 and (single.has_sample[rows].sum(axis=0) > 1).any():
@@ -110,12 +113,12 @@ def _find_pairs(many: Matrix, groups: dict[Identity, list[int]], matching: Vecto
     number of the group of matching series.
     """
     numbers = {group: number for number, group in enumerate(groups)}
-    pairs = [
-        (row, other, numbers[group])
-        for row, labels in enumerate(many.labels)
-        for group in (identity(matching.key(labels)),)
-        for other in groups.get(group, ())
-    ]
+    keys = [identity(matching.key(labels)) for labels in checked(many.labels)]
+    # Series of one group can follow each other in time. Each of them then pairs with all matches.
+    further_pairs = sum(len(groups[key]) - 1 for key in keys if key in groups)
+    charge(further_pairs, _OPERATIONS_PER_PAIR, f"{further_pairs:,} more pairs of series")
+    charge_cells(further_pairs, many.shape[1])
+    pairs = [(row, other, numbers[key]) for row, key in enumerate(keys) for other in groups.get(key, ())]
     many_rows, single_rows, group_of_pair = np.array(pairs, np.intp).reshape(-1, 3).T
     return many_rows, single_rows, group_of_pair
 
