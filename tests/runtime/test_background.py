@@ -1,8 +1,9 @@
 import asyncio
+import gc
 from contextlib import AsyncExitStack
 
 import pytest
-from spanhouse_runtime.background import BackgroundTasks
+from spanhouse_runtime.background import BackgroundTasks, wait_shielded
 
 pytestmark = pytest.mark.anyio
 
@@ -45,3 +46,19 @@ async def test_failure_is_logged_at_once_and_a_cancellation_is_not(caplog):
         await asyncio.wait([tasks.start(fail(), "reader")])
         assert "KeyError: 'tenant'" in caplog.text
     assert caplog.messages == ["the background task reader has failed"]
+
+
+async def test_shielded_work_outlasts_its_caller_and_its_error_is_not_logged():
+    reports, work = [], asyncio.Future()
+    asyncio.get_running_loop().set_exception_handler(lambda _, report: reports.append(report))
+    caller = asyncio.create_task(wait_shielded(work))
+    await asyncio.sleep(0)
+    caller.cancel()
+    await asyncio.wait([caller])
+
+    work.set_exception(InterruptedError())  # it would refuse this after a cancellation
+    await asyncio.sleep(0)
+    del work, caller
+    gc.collect()
+
+    assert reports == []

@@ -3,6 +3,7 @@ import time
 
 import anyio
 import pytest
+from anyio import from_thread, to_thread
 from spanhouse_query.store_access.computation_queue import ComputationQueue
 from spanhouse_query.store_access.compute_budget import (
     MAX_OPERATIONS,
@@ -90,3 +91,20 @@ def test_cancelled_request_stops_its_thread():
     anyio.run(run)
 
     assert stopped.is_set()
+
+
+@pytest.mark.anyio
+async def test_thread_of_a_cancelled_request_stops_at_its_next_check():
+    checks = 0
+
+    def compute():
+        nonlocal checks
+        for checks in range(1, 10):
+            if checks == 3:
+                from_thread.run_sync(request.cancel)
+            check_deadline()
+
+    with anyio.CancelScope() as request, limit_computation("tenant", 600):
+        await to_thread.run_sync(compute)
+
+    assert (request.cancelled_caught, checks) == (True, 3)

@@ -15,10 +15,14 @@ from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
 from prometheus_client import CollectorRegistry
 from spanhouse_access.config import AccessConfig
 from spanhouse_access.control import AccessControl
+from spanhouse_access.roles import Action
 from spanhouse_query import QueryConfig, QueryMetrics
+from spanhouse_query.compat.jaeger import grpc_server
+from spanhouse_query.compat.jaeger.grpc_methods import METHODS
 from spanhouse_query.compat.jaeger.grpc_server import JaegerGrpc
 from spanhouse_query.compat.jaeger.messages import SERVICE, message_type
 from spanhouse_query.http_api.operations import Operations
+from spanhouse_query.http_api.unsent_responses import UNSENT
 
 from tests.query.compat.traces import NOW, START, TRACE_ID, shop_trace
 from tests.support.clock import current_time
@@ -247,3 +251,31 @@ async def test_only_raw_traces_have_links_without_ids(service, tenant, is_raw, l
         for method, message in messages.items():
             (part,) = await stream(channel, method, message, tenant=tenant)
             assert len(part.resource_spans[0].scope_spans[0].spans[0].links) == links
+
+
+@pytest.mark.slow
+async def test_calls_that_nobody_reads_hold_only_their_share(service, monkeypatch):
+    async def endless(context, request):
+        while True:
+            yield bytes(1 << 20)
+
+    monkeypatch.setitem(METHODS, "FindTraces", (Action.READ, endless))
+    monkeypatch.setattr(grpc_server, "_MAX_UNSENT_BYTES", 1)
+    options = [("grpc.http2.bdp_probe", 0)]  # otherwise the client reads ahead
+    async with running_server(service) as server, aio.insecure_channel(server.address, options) as channel:
+        find_traces = channel.unary_stream(f"/{SERVICE}/FindTraces")
+        stalled = find_traces(b"")
+        await wait_for_unsent(1 << 20)
+
+        assert await find_traces(b"").code() == grpc.StatusCode.UNAVAILABLE
+        assert (
+            await call(channel, "GetServices", message_type("GetServicesRequest")(), "GetServicesResponse") is not None
+        )
+        stalled.cancel()
+        await wait_for_unsent(0)
+
+
+async def wait_for_unsent(size):
+    async with asyncio.timeout(60):
+        while UNSENT.size != size:
+            await asyncio.sleep(0.01)

@@ -53,3 +53,10 @@ LABELS = {
 def test_function(action, expected):
     template = LineTemplate(f"{{{{ {action} }}}}")
     assert template.expand([LABELS.get(name, "") for name in template.inputs]) == expected
+
+
+def test_trimming_counts_the_search_for_each_character():
+    characters = '(print (repeat 100000 "b") "a")'
+
+    assert LineTemplate(f'{{{{ trimAll {characters} "aca" }}}}').expand([]) == "c"
+    assert LineTemplate(f'{{{{ trimAll {characters} (repeat 100000 "a") }}}}').expand([]) == FAILED

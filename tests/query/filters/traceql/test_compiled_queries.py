@@ -67,7 +67,16 @@ stages = st.lists(
     aggregates | st.sampled_from(["by(name)", "by(span.n, status)", "by(.n)", "{ span.n > 0 }", "coalesce()"]),
     max_size=2,
 )
-queries = st.builds(lambda first, others: " | ".join([first, *others]), spansets, stages)
+# Most spans pass these, so that the later stages of a long pipeline still have some.
+mild_stages = st.lists(
+    st.sampled_from(["count() > 1", "count() < 4", "max(span.n) != 0", "sum(duration) > 0", "min(.n) < 3"])
+    | st.sampled_from(["by(name)", "by(resource.n)", "coalesce()", "{ duration > 0 }", "{ span:childCount < 2 }"]),
+    min_size=3,
+    max_size=8,
+)
+queries = st.builds(lambda first, others: " | ".join([first, *others]), spansets, stages) | mild_stages.map(
+    lambda others: " | ".join(["{}", *others])
+)
 
 
 @st.composite
