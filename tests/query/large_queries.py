@@ -51,7 +51,7 @@ _REGEX = choice("(.*)", "h(.+)", "(x*.?){100}", "(" * 200 + ".*" + ")" * 200, "(
 _LABELS = listing(choice("a", "host", "l#"), ",", (1, 9, 1000))
 PROMQL = grown(
     choice("stock", "vector(time())", 'label_replace(stock, "a", "${1}xxxxxxxx", "host", "(.*)")')
-    | rule("stock{%s}", listing(choice('l#!="x"', 'host=~"h#|.*"'), ",", (10, 999)))
+    | rule("stock{%s}", listing(choice('l#!="x"', 'host=~"h#|.*"', r"l#!~`\w{200}`"), ",", (10, 999)))
     | rule("stock{%s}", listing(choice('host="h#"', 'l#=~"x.*"'), " or ", (10, 999))),
     st.one_of(
         choice("abs(@)", "(@)", "-@", "@ + 1", "@ * stock", "@ or @", "stock unless @", "@ > bool 1", "sort(@)"),

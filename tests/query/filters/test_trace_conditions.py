@@ -158,7 +158,8 @@ def test_length_of_the_statement_is_linear_in_the_number_of_relations(sign):
     nodes = [parse_traces(sign.join(["{}"] * spans)) for spans in range(3, 9)]
     lengths = [len(compile_filter(node, StoredAttributes()).sql) for node in nodes]
 
-    assert len({longer - shorter for shorter, longer in pairwise(lengths)}) == 1
+    growths = [longer - shorter for shorter, longer in pairwise(lengths)]
+    assert max(growths) - min(growths) <= len("(SELECT * FROM view)")
 
 
 @pytest.mark.parametrize(

@@ -75,18 +75,18 @@ def test_closed_budget_cannot_take_a_slot_again():
 def test_cancelled_request_stops_its_thread():
     stopped = threading.Event()
 
-    def work():
+    def work(budget):
         try:
             while True:
-                check_deadline()
+                budget.check_deadline()
         except ComputationCancelled:
             stopped.set()
 
     async def run():
-        with limit_computation("shop", 60), anyio.move_on_after(0.05):
+        with limit_computation("shop", 60) as budget, anyio.move_on_after(0.05):
             async with anyio.create_task_group() as tasks:
                 tasks.start_soon(stop_when_cancelled, anyio.Event())
-                await anyio.to_thread.run_sync(work)
+                await anyio.to_thread.run_sync(work, budget)
 
     anyio.run(run)
 

@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
@@ -9,7 +10,7 @@ import promql_parser as nodes
 
 from spanhouse_query.metrics.promql.errors import BadExpression
 from spanhouse_query.metrics.promql.modifiers import MODIFIER_LABEL, mark_modifiers
-from spanhouse_query.metrics.promql.regex import check_parentheses
+from spanhouse_query.metrics.promql.regex import check_parentheses, estimate_compilation
 from spanhouse_query.metrics.series import METRIC_NAME, Matcher, Selector, Steps
 from spanhouse_query.metrics.series.prometheus_names import unescape_name
 from spanhouse_query.metrics.series.selector import POINT_LABELS, MatchOperator
@@ -18,6 +19,8 @@ _MATCH_OPERATORS: dict[str, MatchOperator] = {"Equal": "=", "NotEqual": "!=", "R
 # Strings and comments. A string without an end is accepted: to search on from each quote would take quadratic time.
 _STRING = re.compile(r"""`([^`]*)`|"(?:[^"\\\n]++|\\.)*+"?|'(?:[^'\\\n]++|\\.)*+'?|#[^\n]*""")
 _MATCHERS = re.compile(r"\{[^{}]*\}")
+_BLANKED_REGEX = re.compile(r'~\s*("+)')
+_MAX_REGEX_MICROSECONDS = 2_000_000
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _AT_BEFORE_1970 = re.compile(r"@\s*-")
 # What nests expressions. The parser is slow for deep trees, and very deep ones overflow its stack and end the process.
@@ -57,7 +60,9 @@ def parse(text: str) -> nodes.Expr:
     _check_count(len(text), f"characters with {nesting} brackets and operators", _MAX_COPIED // max(nesting, 1))
     _check_count(without_matchers.count(","), "commas between arguments and labels", _MAX_COMMAS)
     _check_count(escaped.count("\\") + escaped.count("#"), "escapes and comments", _MAX_ESCAPES)
-    marked = mark_modifiers(escaped, _STRING.sub(_blank, escaped))
+    syntax = _STRING.sub(_blank, escaped)
+    _check_regexes(escaped[slice(*string.span(1))] for string in _BLANKED_REGEX.finditer(syntax))
+    marked = mark_modifiers(escaped, syntax)
     try:
         tree: nodes.Expr = nodes.parse(marked)
     except ValueError as error:
@@ -70,6 +75,20 @@ def parse(text: str) -> nodes.Expr:
 def _check_count(count: int, description: str, limit: int) -> None:
     if count > limit:
         raise BadExpression(f'invalid parameter "query": it has {count} {description}, and can have at most {limit}')
+
+
+def _check_regexes(literals: Iterable[str]) -> None:
+    """Raise BadExpression if the parser, which holds the GIL, would take too long for the regular expressions."""
+    microseconds = 0
+    for literal in literals:
+        with suppress(ValueError):  # the parser stops at an invalid string
+            string: Any = nodes.parse(literal) if "\\" in literal else None
+            microseconds += estimate_compilation(literal if string is None else string.val)
+    if microseconds > _MAX_REGEX_MICROSECONDS:
+        raise BadExpression(
+            'invalid parameter "query": its regular expressions exceed the limit for their compiled size; '
+            r"use fewer of them, fewer repetitions, or [a-z] instead of \w"
+        )
 
 
 def _blank(string: re.Match[str]) -> str:

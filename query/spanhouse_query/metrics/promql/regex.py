@@ -1,6 +1,5 @@
 """The groups of regular expressions in RE2 syntax. ClickHouse checks the rest of the syntax and evaluates them."""
 
-import math
 import re
 
 from spanhouse_query.metrics.promql.errors import BadExpression
@@ -14,14 +13,44 @@ _TOKEN = re.compile(
     """,
     re.DOTALL | re.VERBOSE,
 )
-_REPETITION = re.compile(r"\{(?:\d{1,4},)?(\d{1,4}),?\}")
+# The greatest count of a repetition, and whether it applies to a group or to another repetition.
+_REPETITION = re.compile(r"(?:(?<=([)}?*+\s]))|)\{(?:[\d\s]*+,(?=\s*+\d))?[0\s]*+(\d{1,9})[\s,]*+\}")
 _MAX_REPETITIONS = 1000  # RE2's limit, also for nested ones
+# The parser of PromQL compiles each expression with Unicode. These are the microseconds that it takes for some parts.
+_COSTS = (
+    (re.compile(r"\\[wWpP]"), 1000),
+    (re.compile(r"\\[dD]"), 100),
+    (re.compile(r"[.\[\\]"), 10),
+)
+_EXPRESSION_COST = 1000
+_WIDE_RANGE, _WIDE_RANGE_COST = re.compile(r"-(?:\\[xuU]|[^\x00-\x7f])|\\[pP]"), 25_000  # if the case is ignored
+_MAX_COST = 250_000  # at this size of the repeated parts, it gives up
+_IGNORES_CASE, _IGNORES_SPACES = (re.compile(rf"\(\?[a-zA-Z]*{flag}") for flag in "ix")
 
 
 def estimate_size(expression: str) -> int:
-    """Return about the most steps that RE2 takes for a character. `(ab){100}` has 100 copies of `ab`."""
-    repetitions = math.prod(sorted(max(1, int(count)) for count in _REPETITION.findall(expression))[-10:])
-    return max(1, len(expression)) * min(repetitions, _MAX_REPETITIONS)
+    """Return about the most steps that RE2 takes for a character."""
+    return max(1, len(expression)) * _count_copies(expression)
+
+
+def estimate_compilation(expression: str) -> int:
+    """Return about the most microseconds that the parser of PromQL takes for a regular expression."""
+    once = len(expression) + sum(len(part.findall(expression)) * cost for part, cost in _COSTS)
+    if _IGNORES_CASE.search(expression):
+        once += len(_WIDE_RANGE.findall(expression)) * _WIDE_RANGE_COST
+    copies = _MAX_REPETITIONS if _IGNORES_SPACES.search(expression) else _count_copies(expression)
+    return _EXPRESSION_COST + max(once, min(once * copies, _MAX_COST))
+
+
+def _count_copies(expression: str) -> int:
+    """Return how often a part can occur in the compiled expression: 200 times in `(a{2}b){100}`."""
+    of_groups = of_others = 1
+    for group_end, count in _REPETITION.findall(expression):
+        if group_end:
+            of_groups = min(of_groups * max(1, int(count)), _MAX_REPETITIONS)
+        else:
+            of_others = max(of_others, int(count))
+    return min(of_groups * of_others, _MAX_REPETITIONS)
 
 
 def check_parentheses(expression: str) -> int:
