@@ -23,7 +23,7 @@ class ResponseWriter:
         self._transport = transport
         self._flow = flow
         self._recipient = Recipient(self._progress, transport.abort)
-        self._request = anyio.CancelScope()
+        self._request: anyio.CancelScope | None = None
         self._pieces = 0
         self._is_sending = False
         transport.set_write_buffer_limits(high=1, low=0)
@@ -37,7 +37,8 @@ class ResponseWriter:
 
     def stop(self) -> None:
         """End the current response at a shutdown. A request that is still running gets 503."""
-        self._request.cancel()
+        if self._request:
+            self._request.cancel()
         if self._flow.write_paused:
             self._transport.abort()
 
