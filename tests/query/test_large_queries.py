@@ -136,6 +136,12 @@ def test_longest_pipeline_and_deepest_filter_find_their_trace(ask, path, query):
     assert len(ask(path, query).json()["traces"]) == 1
 
 
+def test_many_regular_expressions_below_many_functions_are_refused(ask):
+    response = ask(PROMQL, "abs(" * 130 + "few{" + ",".join(['host=~"h.*"'] * 999) + "}" + ")" * 130)
+
+    assert (response.status_code, "compiled size" in response.text) == (400, True)
+
+
 @pytest.mark.parametrize("regex", [r"`\w{200}`", r'"\x5cw\x7b200}"', "# a comment\n'\\\\pL{ 14 }{14}'"])
 def test_regular_expressions_that_are_slow_to_compile_are_refused(ask, regex):
     response = ask(PROMQL, "few{" + ",".join([f"host!~{regex}"] * 500) + "}")

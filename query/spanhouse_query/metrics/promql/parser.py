@@ -21,6 +21,7 @@ _STRING = re.compile(r"""`([^`]*)`|"(?:[^"\\\n]++|\\.)*+"?|'(?:[^'\\\n]++|\\.)*+
 _MATCHERS = re.compile(r"\{[^{}]*\}")
 _BLANKED_REGEX = re.compile(r'~\s*("+)')
 _MAX_REGEX_MICROSECONDS = 2_000_000
+_MICROSECONDS_PER_COPY = 25  # of a compiled expression, for each bracket and operator
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _AT_BEFORE_1970 = re.compile(r"@\s*-")
 # What nests expressions. The parser is slow for deep trees, and very deep ones overflow its stack and end the process.
@@ -61,7 +62,7 @@ def parse(text: str) -> nodes.Expr:
     _check_count(without_matchers.count(","), "commas between arguments and labels", _MAX_COMMAS)
     _check_count(escaped.count("\\") + escaped.count("#"), "escapes and comments", _MAX_ESCAPES)
     syntax = _STRING.sub(_blank, escaped)
-    _check_regexes(escaped[slice(*string.span(1))] for string in _BLANKED_REGEX.finditer(syntax))
+    _check_regexes((escaped[slice(*string.span(1))] for string in _BLANKED_REGEX.finditer(syntax)), nesting)
     marked = mark_modifiers(escaped, syntax)
     try:
         tree: nodes.Expr = nodes.parse(marked)
@@ -77,17 +78,18 @@ def _check_count(count: int, description: str, limit: int) -> None:
         raise BadExpression(f'invalid parameter "query": it has {count} {description}, and can have at most {limit}')
 
 
-def _check_regexes(literals: Iterable[str]) -> None:
+def _check_regexes(literals: Iterable[str], nesting: int) -> None:
     """Raise BadExpression if the parser, which holds the GIL, would take too long for the regular expressions."""
     microseconds = 0
     for literal in literals:
         with suppress(ValueError):  # the parser stops at an invalid string
             string: Any = nodes.parse(literal) if "\\" in literal else None
             microseconds += estimate_compilation(literal if string is None else string.val)
+        microseconds += nesting * _MICROSECONDS_PER_COPY
     if microseconds > _MAX_REGEX_MICROSECONDS:
         raise BadExpression(
             'invalid parameter "query": its regular expressions exceed the limit for their compiled size; '
-            r"use fewer of them, fewer repetitions, or [a-z] instead of \w"
+            r"use fewer of them, fewer repetitions or operators, or [a-z] instead of \w"
         )
 
 
