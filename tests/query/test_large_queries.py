@@ -132,6 +132,7 @@ def test_query_that_multiplies_text_is_refused_with_its_limit(ask, path, query, 
     ],
     ids=range(4),
 )
+@pytest.mark.not_on_cluster
 def test_longest_pipeline_and_deepest_filter_find_their_trace(ask, path, query):
     assert len(ask(path, query).json()["traces"]) == 1
 

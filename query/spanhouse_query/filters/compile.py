@@ -46,12 +46,14 @@ from spanhouse_query.filters.text_search import (
 )
 from spanhouse_query.filters.trace_reach import INDEX_NEAR_RANGE
 from spanhouse_query.filters.values import EVENT_NAME, Bindings, number_of, value_of
+from spanhouse_query.store_access.compute_budget import ComputationTooLarge
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE
 
 type TextSearch = Callable[[str, Bindings], str]
 
 _FALSE = "false"
 _LEVELS_PER_VIEW = 4  # a view has a cost too, which usual filters avoid
+_MAX_CLUSTER_LEVELS = 12
 SERVICE_NAME = Attribute("resource", "service.name")
 # Maps and their types, for attributes of something that a span has, possibly several times.
 ATTRIBUTE_MAPS = {
@@ -83,6 +85,7 @@ class StoredAttributes:
     exception_events: SQL from `find_exception_events`. The condition then needs {from} and {to}.
     spans_of_traces: SQL for the spans that `root.` and `trace.` refer to. index_rows: for the fields of whole traces.
     is_request: SQL for `kind = request`. stand_ins: by workload, the sidecars whose spans stand for it.
+    is_cluster: whether subqueries go to shards, which get them without views.
     """
 
     resource_keys: Set[str] = frozenset()
@@ -96,6 +99,7 @@ class StoredAttributes:
     spans_of_traces: str = SPANS_IN_RANGE
     index_rows: str = INDEX_NEAR_RANGE
     is_request: str = _FALSE
+    is_cluster: bool = False
     stand_ins: Mapping[str, Sequence[str]] = dataclass_field(default_factory=dict)
 
 
@@ -261,8 +265,10 @@ class _Compiler:
     def _nested(self, operand: Node, relate: Callable[[str], str]) -> str:
         """Translate a condition that has its operand in a subquery. relate: makes its SQL from that of the operand."""
         self._depth += 1
+        if self._attributes.is_cluster and self._depth > _MAX_CLUSTER_LEVELS:
+            raise ComputationTooLarge(f"on a cluster, conditions on other spans can nest {_MAX_CLUSTER_LEVELS} levels")
         sql = relate(self.compile(operand))
-        is_isolated = self._depth % _LEVELS_PER_VIEW == 0
+        is_isolated = self._depth % _LEVELS_PER_VIEW == 0 and not self._attributes.is_cluster
         self._depth -= 1
         return isolate_subquery(sql) if is_isolated else sql
 

@@ -113,7 +113,7 @@ async def node_condition(
             if leaf.written_pattern is not None:
                 await _check_pattern(reader, text, leaf.written_pattern)
             await _check_pattern(reader, text, str(leaf.value))
-    stored = await read_stored_attributes(reader, node, subject)
+    stored = replace(await read_stored_attributes(reader, node, subject), is_cluster=reader.store.layout.is_cluster)
     if subject is LOG:
         stored = replace(stored, resource_texts=await _resource_texts(reader, node))
     if span_range and any(map(asks_for_exception, leaves(node))):

@@ -9,7 +9,6 @@ from typing import Any, cast
 import httptools
 import uvicorn
 from spanhouse_query.http_api.admission import CLIENT_CERTIFICATE
-from starlette.types import Receive, Scope, Send
 from uvicorn.protocols.http.flow_control import FlowControl
 from uvicorn.protocols.http.httptools_impl import STATUS_LINE, HttpToolsProtocol, RequestResponseCycle
 
@@ -189,7 +188,7 @@ class HttpProtocol(HttpToolsProtocol):
         self._writer.resume()
 
     def _start_asgi_task(self, cycle: RequestResponseCycle, app: Any) -> None:
-        async def answer(scope: Scope, receive: Receive, send: Send) -> None:
+        async def answer(scope: Any, receive: Any, send: Any) -> None:
             await self._writer.run(app, scope, receive, send)
             cycle.disconnected |= self.transport.is_closing()  # or uvicorn would log that the response is incomplete
 
