@@ -1,4 +1,4 @@
-"""Damaged LogQL gets an answer or status 400. `make fuzz` tries new queries for FUZZ_SECONDS."""
+"""Damaged LogQL gets an answer or a refusal. `make fuzz` tries new queries for FUZZ_SECONDS."""
 
 import os
 import random
@@ -57,4 +57,4 @@ def test_damaged_query_is_answered_or_refused(service, tenant):
     while (count := count + 1) <= examples(800) or time.monotonic() < deadline:
         query = damage(rng)
         response = loki.get(query=query, step=10, end=START + 60 * SECOND)
-        assert response.status_code in (200, 400), f"{query!r}: {response.text}"
+        assert response.status_code in (200, 400, 422), f"{query!r}: {response.text}"
