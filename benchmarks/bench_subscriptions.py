@@ -82,7 +82,6 @@ def _send_samples(server: Spanhouse, series: int, last_scrape: int) -> int:
     urlopen(
         Request(f"http://{server.addresses['otlp_http']}/v1/prometheus/write", compress(*messages), HEADERS)
     ).close()
-    time.sleep(6)  # queries do not wait for metrics of the last five seconds
     return times[-1]
 
 

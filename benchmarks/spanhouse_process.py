@@ -61,7 +61,7 @@ class Spanhouse:
 
     def wait_until_stored(self, _: int = 0) -> None:
         """Wait until all acknowledged spans are stored."""
-        self.get("views")  # this query closes the open segments of all signals, if they are older than `segment_age`
+        self.get("views")  # this query closes the open segments of all signals
         wait_for(lambda: not self.backlog, "the log to be stored", interval=0.02)
 
     def wait_until_idle(self) -> None:

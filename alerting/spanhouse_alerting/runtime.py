@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 
 from spanhouse_query.interface.tenant_data import QueryCache, QueryConfig, TenantQueries
 from spanhouse_runtime.priority import Priority
+from spanhouse_runtime.turns import Rank
 from spanhouse_runtime.units import unix_milliseconds
 from spanhouse_storage import QueryPool, Store
 from spanhouse_storage.tenant import DEFAULT_TENANT, OWN_TENANT
@@ -36,9 +37,9 @@ class AlertingOptions:
     """Options of alerting.
 
     is_only_process: whether the store is embedded. catch_up: function that waits until the data that this process has
-    received is stored, of all signals or of those that it gets. member: set if instances with separate stores elect a
-    primary. receiver_targets: the addresses that receivers from the API may call. priority: lets the background work
-    of the process wait for the rules.
+    received for a `tenant` is stored, of all signals or of those that it gets. member: set if instances with separate
+    stores elect a primary. receiver_targets: the addresses that receivers from the API may call. priority: lets the
+    background work of the process wait for the rules.
     """
 
     configuration: Configuration = field(default_factory=lambda: Configuration(None))
@@ -107,7 +108,7 @@ class Runtime:
 
     def rule_queries(self, tenant: str) -> TenantQueries:
         """Return the queries for holders of `query_slots`. On a server, each holder has a database client."""
-        return TenantQueries(self.store, tenant, self.options.query, self.cache, self._rule_pool)
+        return TenantQueries(self.store, tenant, self.options.query, self.cache, self._rule_pool, Rank.RULE)
 
     def stored_receivers(self, tenant: str) -> dict[str, StoredReceiver]:
         """Return the receivers from the API, in the order of their names."""

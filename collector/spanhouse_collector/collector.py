@@ -6,7 +6,7 @@ import math
 import time
 from collections import Counter
 from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Sequence
-from contextlib import AbstractAsyncContextManager, AbstractContextManager, AsyncExitStack, asynccontextmanager
+from contextlib import AbstractContextManager, AsyncExitStack, asynccontextmanager
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -16,6 +16,7 @@ from prometheus_client import CollectorRegistry
 from spanhouse_access.senders import Senders
 from spanhouse_runtime.background import start_task, stop_tasks
 from spanhouse_runtime.units import DAY_S
+from spanhouse_runtime.unstored_data import Need, Unstored
 from spanhouse_storage import DataDirectory, Store
 from spanhouse_storage.engine import interface
 from spanhouse_storage.tenant import OWN_TENANT
@@ -39,7 +40,7 @@ from spanhouse_collector.operations import operations_app
 from spanhouse_collector.pipeline import Pipeline
 from spanhouse_collector.privacy.stage import PrivacyStage
 from spanhouse_collector.quarantine.entries import QuarantineDirectory
-from spanhouse_collector.query_activity import Need, QueryActivity
+from spanhouse_collector.query_activity import QueryActivity
 from spanhouse_collector.receiver import Receiver, Request
 from spanhouse_collector.rollup_lease import RollupLease
 from spanhouse_collector.signals import METRICS, SIGNALS, TRACES, OtlpSignal
@@ -241,35 +242,17 @@ class Collector:
         except Exception as error:
             raise self._receiver.handle_error(METRICS, "http", error) from None
 
-    def track_query(
-        self,
-        signals: Collection[str] = tuple(SIGNALS),
-        trace_ids: Collection[bytes] = (),
-        *,
-        tenant: str | None = None,
-        until: int | None = None,
-        range_end: int | None = None,
-        is_live: bool = False,
-    ) -> AbstractAsyncContextManager[bool]:
-        """Return a context manager to enter for each query. It stores what `unread_age` delays of these signals.
-
-        It yields False if the query needs none of that. trace_ids, tenant, until: if given, the query reads only these
-        traces, this tenant, or the time before these unix nanoseconds. range_end: the end of the range that it asks
-        about. is_live: whether a page repeats it.
-        """
-        return self._query_activity.track_query(signals, Need(trace_ids, tenant, until, range_end), is_live=is_live)
+    async def store_for_query(self, need: Need, seconds: float) -> Unstored:
+        """Store the acknowledged data that a query needs, wait at most `seconds` for this, and return what is left."""
+        return await self._query_activity.store_for_query(need, seconds)
 
     def track_page(self) -> AbstractContextManager[None]:
         """Return a context manager to enter while a page follows live updates, for which exports are delayed less."""
         return self._query_activity.track_page()
 
-    def steady_signals(self) -> set[str]:
-        """Return the signals that have been arriving without a gap."""
-        return self._query_activity.steady_signals()
-
-    async def store_recent_data(self, signals: Collection[str] = tuple(SIGNALS)) -> None:
-        """Store the data that `unread_age` delays, for a reader that is not a user."""
-        await self._query_activity.store_recent_data(signals)
+    async def store_recent_data(self, signals: Collection[str] = tuple(SIGNALS), tenant: str | None = None) -> None:
+        """Store the data of a tenant, or of all, that `unread_age` delays, for a reader that is not a user."""
+        await self._query_activity.store_for_job(signals, tenant)
 
     async def seal(self) -> None:
         """Begin to store the open segments now."""
@@ -347,9 +330,9 @@ class Collector:
         retries = run_retries([pipeline.retries for pipeline in self._pipelines], self._stopping)
         return [*map(Pipeline.run, self._pipelines), start_task(retries, "quarantine retries")]
 
-    async def _catch_up(self, signals: Collection[str], seconds: float, need: Need) -> bool:
-        pipelines = [pipeline for pipeline in self._pipelines if pipeline.signal.name in signals]
-        return any(await asyncio.gather(*(pipeline.catch_up(seconds, need) for pipeline in pipelines)))
+    async def _catch_up(self, signal: str, need: Need, seconds: float, min_age: float | None) -> Unstored:
+        pipeline = next(pipeline for pipeline in self._pipelines if pipeline.signal.name == signal)
+        return await pipeline.catch_up(need, seconds, min_age)
 
     def _connect_gauges(self) -> None:
         """Register functions that supply the current values of gauges whenever metrics are scraped."""

@@ -49,7 +49,7 @@ class CollectorConfig:
     segment_bytes: int = 16 * MIB
     segment_age: float = 1.0
     metrics_segment_age: float = 5.0
-    # Age while no query reads the signal; None if queries do not go through `Collector.track_query`.
+    # Age while no query reads the signal; None if not all queries call `Collector.store_for_query`.
     unread_age: float | None = None
     log_quota: int = 4096 * MIB  # accepted data that is not stored yet, of all signals; beyond it, requests are refused
     # When the WAL is fsynced: "always" before requests are acknowledged, every log_sync_interval ("interval"), "never".

@@ -1,10 +1,13 @@
 """The path of one signal through the collector, from an accepted request to ClickHouse."""
 
 import asyncio
+import time
 from collections import deque
 
 from anyio import CapacityLimiter, to_thread
 from spanhouse_runtime.background import start_task
+from spanhouse_runtime.units import SECOND_NS
+from spanhouse_runtime.unstored_data import Need, Unstored
 from spanhouse_storage import DataDirectory, Store
 from spanhouse_storage.ingest.frame import encode_header, hash_body
 
@@ -16,18 +19,18 @@ from spanhouse_collector.exporter.exporter import Exporter
 from spanhouse_collector.exporter.quarantine_retries import QuarantineRetries
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics, SignalMetrics
 from spanhouse_collector.quarantine import Quarantine
-from spanhouse_collector.query_activity import Need, QueryActivity
+from spanhouse_collector.query_activity import QueryActivity
 from spanhouse_collector.signals import OtlpSignal, ValidationResult
 from spanhouse_collector.write_ahead_log import LogCapacity, WriteAheadLog
-from spanhouse_collector.write_ahead_log.contents import Content
+from spanhouse_collector.write_ahead_log.contents import Batch, Content
 from spanhouse_collector.write_ahead_log.search import may_contain
 
 Write = asyncio.Future[None]
 
 # While a shard lacks this many segments, new ones stay open longer. Each costs a fixed time when the shard returns.
 _BACKLOG_SEGMENTS, _BACKLOG_SEGMENT_AGE = 10, 5.0
-_MAX_IGNORED_AGE = 1.0
-"""A longer `segment_age` asks for fewer inserts, so a query does not shorten it."""
+# Data that has been queued for so long is behind a backlog, and a wait would only delay each query and each rule.
+_BACKLOG_SECONDS = 15.0
 
 
 class Pipeline:
@@ -128,8 +131,9 @@ class Pipeline:
         if key in self._recent_requests and (is_retry or not self.signal.may_recur(body)):
             return True, self._recent_requests.pending_write(key)
         header = encode_header(tenant, received_at, body, digest=digest, items=result.items, rejected=result.rejected)
-        write = self.wal.append(header, body, result.items - result.rejected, key, self.signal.share)
-        self.wal.contents.add(write, Content(tenant, result.earliest, result.trace_ids))
+        trace_ids = None if result.trace_ids is None else bytearray(result.trace_ids)
+        content = Content(len(header) + len(body), received_at, result.earliest, trace_ids)
+        write = self.wal.append(header, body, result.items - result.rejected, key, tenant, content, self.signal.share)
         self._recent_requests.add(key, write)
         self._query_activity.record_arrival(self.signal.name, tenant)
         return False, write
@@ -146,22 +150,32 @@ class Pipeline:
         """Close the open segment, whatever its age."""
         await self.wal.seal_if_older(0.0)
 
-    async def catch_up(self, seconds: float, need: Need) -> bool:
-        """Return whether the WAL has data that a query needs. If so, store it, and wait at most `seconds` for this."""
-        if not await self._may_have(need):
-            return False
-        needs_newest = need.trace_ids or (self.signal.name in need.newest and self._configured_age <= _MAX_IGNORED_AGE)
-        await self.wal.catch_up(0.0 if needs_newest else self._configured_age, seconds)
-        return True
+    async def catch_up(self, need: Need, seconds: float, min_age: float | None = None) -> Unstored:
+        """Store the data in the WAL that a reader needs, wait at most `seconds` for this, and return what is left.
 
-    async def _may_have(self, need: Need) -> bool:
-        contents = self.wal.contents
-        is_known = contents.knows(segment.token for segment in self.wal.sealed_segments)
-        if not need.trace_ids:
-            return not is_known or contents.has_items(need.tenant, need.until)
-        if is_known and (has_traces := contents.has_traces(need.tenant, need.trace_ids)) is not None:
-            return has_traces
-        return await to_thread.run_sync(may_contain, self.wal.directory, need.trace_ids)
+        min_age: if given, data is left out that is newer than these seconds, or than `segment_age`.
+        """
+        parts = await self._find(need)
+        if min_age is not None:
+            latest_arrival = time.time_ns() - max(min_age, self._configured_age) * SECOND_NS
+            parts = [(batch, content) for batch, content in parts if content.arrival <= latest_arrival]
+        has_backlog = any(batch.queued_seconds > _BACKLOG_SECONDS for batch, _ in parts)
+        if parts and seconds and not has_backlog:
+            await self.wal.store([batch for batch, _ in parts], seconds)
+        arrivals = [content.arrival for batch, content in parts if not batch.is_stored.is_set()]
+        is_overdue = bool(arrivals) and (has_backlog or seconds > 0)
+        return Unstored(was_found=bool(parts), since=min(arrivals, default=None), is_overdue=is_overdue)
+
+    async def _find(self, need: Need) -> list[tuple[Batch, Content]]:
+        parts = [
+            (batch, content)
+            for batch, content in self.wal.contents.find(need.tenant)
+            if batch.opened_at <= need.asked_at and content.may_have(need.until, need.trace_ids)
+        ]
+        is_unsure = need.trace_ids and parts and all(content.trace_ids is None for _, content in parts)
+        if is_unsure and not await to_thread.run_sync(may_contain, self.wal.directory, need.trace_ids):
+            return []
+        return parts
 
     async def close_log(self) -> None:
         """Write all accepted requests to disk, and close the write-ahead log."""

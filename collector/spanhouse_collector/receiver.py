@@ -13,7 +13,7 @@ from typing import NamedTuple
 from spanhouse_collector.admission.authentication import Authenticator
 from spanhouse_collector.admission.fair_executor import FairExecutor
 from spanhouse_collector.admission.rate_limiter import RateLimiter
-from spanhouse_collector.admission.request_limiter import RequestLimiter
+from spanhouse_collector.admission.request_limiter import RequestLimiter, RequestSlot
 from spanhouse_collector.admission.retry_after import Outage, retry_delay
 from spanhouse_collector.admission.series_limits import SeriesLimits
 from spanhouse_collector.admission.service_names import ServiceNames
@@ -163,18 +163,21 @@ class Receiver:
         self._rate_limiters[signal].charge(tenant, bytes=size)
 
     @asynccontextmanager
-    async def body_timeout(self) -> AsyncIterator[None]:
-        """Limit the time for reading a body. Raises RetryableError after it, or when the collector stops."""
+    async def body_timeout(self, slot: RequestSlot) -> AsyncIterator[None]:
+        """Limit the time for reading a body. Raises RetryableError after it, if it must give way, or at a stop."""
         self._require_running()
         try:
             async with asyncio.timeout(_READ_TIMEOUT) as timeout:
                 self._body_timeouts.add(timeout)
                 try:
-                    yield
+                    with self.limiter.uploading(slot, partial(_expire, timeout)):
+                        yield
                 finally:
                     self._body_timeouts.discard(timeout)
         except TimeoutError as error:
             self._require_running(error)
+            if slot.eviction:
+                raise slot.eviction from error
             message = f"the body did not arrive within {_READ_TIMEOUT} seconds"
             raise RetryableError(message, self.limiter.estimate_delay(), RetryCause.SLOW_BODY) from error
 
@@ -205,7 +208,7 @@ class Receiver:
         """Refuse new requests, and those whose body is still being read. seconds: until the collector has stopped."""
         self._stop_deadline = time.monotonic() + seconds
         for timeout in self._body_timeouts:
-            timeout.reschedule(0)
+            _expire(timeout)
 
     async def _validate(self, request: Request, received_at: int) -> ValidRequest:
         retention = getattr(self._retention, request.signal.retention_field)
@@ -266,6 +269,11 @@ class Receiver:
         if self._stop_deadline is not None:
             delay = retry_delay(self._stop_deadline - time.monotonic())
             raise RetryableError("the collector is stopping", delay, RetryCause.STOPPING) from cause
+
+
+def _expire(timeout: asyncio.Timeout) -> None:
+    if not timeout.expired():
+        timeout.reschedule(0)
 
 
 def _has_succeeded(write: Write) -> bool:

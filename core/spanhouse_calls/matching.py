@@ -133,8 +133,8 @@ class Matching:
     parameters: values of the parameters in `traces`.
     ended: a period in unix nanoseconds. Calls to other hosts that ended in this period are left out, because the spans
     of the called service may still arrive.
-    many: context manager that is entered while more than SMALL spans are matched, to limit how many tasks do this at
-    the same time.
+    many: returns a context manager that is entered while more than SMALL spans are matched, to limit how many tasks
+    do this at the same time.
     announced: number of spans that `arrivals` announces for calls in the time range, if known. It saves statements.
     reader: creates the reader of spans, from the arguments of SpanReader.
     environments: those of the resources that earlier searches of the same tenant have met.
@@ -148,7 +148,7 @@ class Matching:
     traces: str | None = None
     parameters: Mapping[str, Any] = field(default_factory=dict)
     ended: tuple[int, int] = (0, 0)
-    many: AbstractAsyncContextManager[object] = field(default_factory=nullcontext)
+    many: Callable[[], AbstractAsyncContextManager[object]] = nullcontext
     announced: int = 0
     reader: Callable[..., SpanReader] = SpanReader
     environments: Environments = field(default_factory=Environments)
@@ -207,7 +207,7 @@ class Matching:
         # A span can be both caller and callee.
         if is_small or 2 * self.announced <= max_spans:
             limit = small if is_small else max_spans
-            async with nullcontext() if is_small else self.many:
+            async with nullcontext() if is_small else self.many():
                 spans = await reader.spans(limit + 1)
                 if len(spans) <= limit:
                     if len(spans):
@@ -215,7 +215,7 @@ class Matching:
                     return
                 del spans
         parts = await self._split(reader)
-        async with self.many:
+        async with self.many():
             for _, group in groupby(parts, attrgetter("since")):
                 async with aclosing(self._match_parts(reader, list(group))) as results:
                     async for result in results:

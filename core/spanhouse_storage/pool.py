@@ -13,6 +13,7 @@ import anyio.lowlevel
 from anyio import to_thread
 from clickhouse_connect.driver.client import Client
 from clickhouse_connect.driver.exceptions import ClickHouseError
+from spanhouse_runtime.turns import Turns
 
 from spanhouse_storage.cluster.current_reads import from_current_replica
 from spanhouse_storage.cluster.health import Replica, read_replicas, shard_error
@@ -75,7 +76,7 @@ class _CancellableCall:
 
 
 class QueryPool:
-    """Pool of ClickHouse clients. Queries wait for a free client.
+    """Pool of ClickHouse clients. Tenants take turns at them.
 
     Cancelling the task of a query, with anyio or asyncio, stops the query in the database and waits for its thread, so
     that a client never runs two queries. The database identifies a query by the setting `log_comment`. On a
@@ -110,7 +111,7 @@ class QueryPool:
         self.layout = layout
         self.limits = limits
         self.size = size
-        self._slots = anyio.Semaphore(size)
+        self._turns = Turns(size)
         self._threads = anyio.CapacityLimiter(size)
         self._idle: list[Client] = []
         self._clients: list[Client] = []
@@ -127,12 +128,12 @@ class QueryPool:
     @property
     def busy(self) -> int:
         """Number of database queries that are running."""
-        return self.size - self._slots.value
+        return self._turns.busy
 
     @property
     def waiting(self) -> int:
         """Number of database queries that wait for a free client."""
-        return self._slots.statistics().tasks_waiting
+        return self._turns.count_waiting()
 
     async def rows(
         self,
@@ -367,7 +368,7 @@ class QueryPool:
     async def _client(self) -> AsyncIterator[Client]:
         if self._is_closed:
             raise StoreUnavailable("the store is closing")
-        async with self._slots, self._gate.enter():
+        async with self._turns.take(), self._gate.enter():
             client = self._idle.pop() if self._idle else await to_thread.run_sync(self._open)
             try:
                 yield client

@@ -48,14 +48,14 @@ class Leader:
     """Takes the lease `monitors` when it is available, and works while it holds it.
 
     alerting: None if it is switched off. catch_up: function that waits until the received data of some signals is
-    stored. backlog: function that returns for how many seconds this data has waited.
+    stored, of a tenant or of all. backlog: function that returns for how many seconds this data has waited.
     """
 
     def __init__(
         self,
         monitors: Monitors,
         alerting: Alerting | None,
-        catch_up: Callable[[list[str]], Awaitable[None]] | None = None,
+        catch_up: Callable[[list[str], str | None], Awaitable[None]] | None = None,
         backlog: Callable[[], float] = lambda: 0.0,
         clock: Callable[[], int] = unix_milliseconds,
         monotonic: Callable[[], float] = time.monotonic,
@@ -108,8 +108,8 @@ class Leader:
 
     async def report_checks(self) -> None:
         tenants = self._monitors.agreement.tenants()
-        if self.is_leading and tenants and self._catch_up:
-            await self._catch_up(["metrics"])
+        if self.is_leading and self._catch_up:
+            await asyncio.gather(*(self._catch_up(["metrics"], tenant) for tenant in tenants))
         await self._for_each_tenant("checks", tenants, self._report_checks_of)
 
     async def report_nodes(self) -> None:
@@ -265,7 +265,7 @@ class Leader:
     async def _send(self, upstream: Upstream) -> None:
         if self.is_leading:
             if self._catch_up:
-                await self._catch_up(["traces", "metrics"])
+                await self._catch_up(["traces", "metrics"], None)
             await upstream.step(self._clock())
 
     async def _delete_old_epochs(self) -> None:

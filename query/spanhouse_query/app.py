@@ -8,6 +8,7 @@ from typing import Any
 from prometheus_client import CollectorRegistry
 from spanhouse_access.config import AccessConfig
 from spanhouse_access.control import AccessControl
+from spanhouse_runtime.turns import Turns
 from spanhouse_storage import Store
 from starlette.applications import Starlette
 from starlette.convertors import PathConvertor, StringConvertor, register_url_convertor
@@ -139,7 +140,8 @@ def _add_features(
     operations.add(important_traces.ENDPOINTS)
     operations.add(bind(status.ENDPOINTS, process))
     operations.add(bind(stream.ENDPOINTS, stream.FreshnessCache(store, count_inserts), process.alerts, stops_within))
-    feeds = subscriptions.Subscriptions(operations, stops_within, metrics.count_failure)
+    evaluations = Turns(store.queries.size, spare=store.queries.size)
+    feeds = subscriptions.Subscriptions(operations, stops_within, metrics.count_failure, evaluations)
     operations.add(bind(subscriptions.ENDPOINTS, feeds))
     operations.add(bind(openapi.ENDPOINTS, openapi.OpenApi(operations)))
     operations.add([*prometheus.ENDPOINTS, *jaeger.ENDPOINTS, *tempo.ENDPOINTS, *loki.ENDPOINTS])
@@ -153,17 +155,7 @@ def _http_app(operations: Operations, metrics: QueryMetrics) -> Starlette:
     endpoints, web_page, settings = operations.in_routing_order(), web_page_routes(prefix=prefix), operations.settings
     handlers: dict[str, dict[str, RequestHandler]] = {}
     for endpoint in endpoints:
-        adapter = (endpoint.adapter or EndpointAdapter)(
-            endpoint,
-            operations.store,
-            settings,
-            operations.cache,
-            operations.access,
-            metrics.count_failure,
-            operations.clock,
-            operations.track_query,
-            operations.steady_signals,
-        )
+        adapter = (endpoint.adapter or EndpointAdapter)(endpoint, operations, metrics.count_failure)
         handler = instrument(adapter.handle, endpoint.route, metrics) if endpoint.is_query else adapter.handle
         handlers.setdefault(endpoint.path, {}).update(dict.fromkeys(endpoint.methods, handler))
     application = Starlette(

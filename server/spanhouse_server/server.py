@@ -9,6 +9,7 @@ from importlib.metadata import version
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
+from anyio import to_thread
 from prometheus_client import CollectorRegistry
 from spanhouse_access.control import AccessControl
 from spanhouse_alerting.configuration.tenants import Configuration
@@ -81,6 +82,8 @@ if TYPE_CHECKING:
     from spanhouse_server.membership import Membership
 
 logger = logging.getLogger("spanhouse")
+
+_THREADS_PER_SLOT = 4
 
 VERSION = version("spanhouse")
 PROBES = ("/healthz", "/readyz")
@@ -354,16 +357,21 @@ class Server:
         if self._role.answers:
             self._leader = self._monitors.start_leader(self._collector, self._alerting)
 
+    def _create_operations(self) -> Operations:
+        create = partial(Operations, self._store, self._query_config(), self._access)
+        if self._collector:
+            return create(store_for_query=self._collector.store_for_query)
+        age = self._settings.segment_age
+        return create(delays={"traces": age, "logs": age, "metrics": self._settings.metrics_segment_age})
+
     async def _start_query_api(self) -> None:
         """Start the HTTP server for queries and health checks, and Jaeger's gRPC API if it has an address."""
         app: ASGIApp
         routes: list[BaseRoute] = []
         if self._role.answers:
-            track_query = self._collector.track_query if self._collector else None
-            steady_signals = self._collector.steady_signals if self._collector else set
-            operations = Operations(
-                self._store, self._query_config(), self._access, track_query=track_query, steady_signals=steady_signals
-            )
+            operations = self._create_operations()
+            # Requests wait for their turn at a slot. Afterwards, they must not queue for threads in order of arrival.
+            to_thread.current_default_thread_limiter().total_tokens = _THREADS_PER_SLOT * operations.slots
             metrics = QueryMetrics(self._registry, self._store)
             app = application = self._assemble_app(operations, metrics)
             routes = application.routes

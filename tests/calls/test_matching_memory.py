@@ -95,7 +95,7 @@ def test_only_large_ranges_wait_for_others(embedded):
 
     async def calls(max_spans):
         matching = Matching(
-            read=RecordingReader(embedded, "busy"), lookback=15, memory=max_spans * BYTES_PER_SPAN, many=turn()
+            read=RecordingReader(embedded, "busy"), lookback=15, memory=max_spans * BYTES_PER_SPAN, many=turn
         )
         return sum(int(edges.counts["stored"].sum()) for edges in (await matching.edges([MINUTE])).edges)
 

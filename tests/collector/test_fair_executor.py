@@ -48,7 +48,7 @@ async def test_tenants_take_turns():
         assert len(work.calls) == number
         work.release()
     await asyncio.gather(*tasks)
-    assert work.calls == ["a1", "a2", "b1", "a3", "b2", "a4"]
+    assert work.calls == ["a1", "b1", "a2", "b2", "a3", "a4"]
 
 
 async def test_cancelled_task_passes_its_turn_on():

@@ -7,13 +7,14 @@ from spanhouse_collector import CollectorConfig
 from spanhouse_collector.errors import RetryableError
 from spanhouse_collector.signals import METRICS
 from spanhouse_collector.write_ahead_log import LogCapacity
+from spanhouse_collector.write_ahead_log.contents import Content
 from spanhouse_collector.write_ahead_log.replacement import rewrite_segment, split_segment
 from spanhouse_collector.write_ahead_log.segment import OpenSegment
 from spanhouse_storage.ingest.frame import Frame, scan
 
 from tests.collector.fault_injection import fail_calls
 from tests.collector.traces import request_body
-from tests.collector.wal_files import close_and_read, open_log, write
+from tests.collector.wal_files import append, close_and_read, open_log, write
 from tests.support.spans import frame
 
 pytestmark = pytest.mark.anyio
@@ -60,7 +61,7 @@ async def test_recovered_and_replaced_segments_are_released_once(tmp_path):
     log.replace(halves[1], [])
     assert capacity.bytes_on_disk == 0
 
-    log.add_quarantined(longer)
+    log.add_quarantined(longer, {"default": Content(longer.size, 0)})
     log.replace(longer, [])
     assert capacity.bytes_on_disk == 0
 
@@ -70,7 +71,7 @@ async def test_failed_write_uses_no_capacity(tmp_path, monkeypatch):
     log = await open_log(tmp_path, signal=METRICS, capacity=capacity)
     with monkeypatch.context() as patch:
         fail_calls(patch, OpenSegment, "append")
-        writes = [log.append(b"", FRAME, 1, b"") for _ in range(2)]
+        writes = [append(log, FRAME) for _ in range(2)]
         errors = await asyncio.gather(*writes, return_exceptions=True)
     assert [str(error) for error in errors] == ["[Errno 28] No space left on device"] * 2
     assert (capacity.bytes_in_memory, capacity.bytes_on_disk) == (0, 0)

@@ -128,7 +128,7 @@ async def test_spans_are_accepted_while_logs_are_at_their_quota(start, store, te
             ]
             assert [response.status_code for response in flood] == [200] * 5 + [503] * 4
             assert b"this signal may use 50000" in flood[-1].content
-            assert (await running.post(request_body("x" * (quota // 2 - 200)))).status_code == 200
+            assert (await running.post(request_body("x" * (quota * 2 // 5)))).status_code == 200
         await running.wait_for_empty_log()
     assert_stored_once(store, tenant, 5)
 
@@ -145,20 +145,20 @@ async def test_logs_beyond_their_rate_leave_the_spans_of_the_tenant_alone(start,
 def test_logs_leave_half_of_the_requests_and_of_their_memory():
     limiter = RequestLimiter(max_bytes=100, max_requests=4)
     with ExitStack() as requests:
-        requests.enter_context(limiter.slot(LOGS.share)).reserve(50)
+        requests.enter_context(limiter.slot("shop", LOGS.share)).reserve(50)
         with pytest.raises(RetryableError, match="memory"):
-            requests.enter_context(limiter.slot(LOGS.share)).reserve(1)
+            requests.enter_context(limiter.slot("shop", LOGS.share)).reserve(1)
         with pytest.raises(RetryableError, match="max_requests"):
-            requests.enter_context(limiter.slot(LOGS.share))
-        requests.enter_context(limiter.slot()).reserve(50)
+            requests.enter_context(limiter.slot("shop", LOGS.share))
+        requests.enter_context(limiter.slot("shop")).reserve(40)
 
 
 def test_logs_stop_before_the_disk_is_too_full_for_spans(tmp_path, monkeypatch):
     monkeypatch.setattr(LogCapacity, "free_bytes", 1500)
     capacity = LogCapacity(tmp_path, CollectorConfig(disk_reserve=1000))
-    capacity.check(1)
+    capacity.check("default", 1)
     with pytest.raises(RetryableError, match="leaves 2000 free"):
-        capacity.check(1, LOGS.share)
+        capacity.check("default", 1, LOGS.share)
 
 
 @pytest.mark.slow

@@ -1,10 +1,10 @@
 import asyncio
 import time
-from functools import partial
 
 import pytest
-from spanhouse_collector import query_activity
-from spanhouse_collector.query_activity import Need, QueryActivity
+from spanhouse_collector import pipeline, query_activity
+from spanhouse_collector.query_activity import QueryActivity
+from spanhouse_runtime.unstored_data import Need, Unstored
 
 from tests.collector.traces import request_body
 from tests.support.clock import Clock
@@ -18,56 +18,43 @@ def clock():
     return Clock()
 
 
-async def do_nothing(_signals, _seconds, _need):
-    pass
+@pytest.fixture(autouse=True)
+def no_eager_inserts(request, monkeypatch):
+    if "start" in request.fixturenames:
+        monkeypatch.setattr(query_activity, "_EAGER_SECONDS", 0.0)
+        monkeypatch.setattr(pipeline, "_BACKLOG_SECONDS", 3600)
 
 
-def start_steady_flow(clock):
-    """Return an activity in which `shop` sends spans steadily, and the list that gets the needs of its queries."""
-    needs = []
-
-    async def catch_up(_signals, _seconds, need):
-        needs.append(need)
-
-    activity = QueryActivity(catch_up, 10.0, clock)
-    for _ in range(5):
-        clock.now += 10
-        activity.record_arrival("traces", "shop")
-    return activity, needs
+async def do_nothing(*_):
+    return Unstored()
 
 
-async def run_query(activity):
-    async with activity.track_query(["traces"], Need()):
-        pass
+async def count_after_wait(running, signals=("traces",), **need):
+    await running.collector.store_for_query(Need(signals, **need), 3600)
+    return running.count_new_spans()
 
 
 @pytest.mark.slow
-async def test_first_query_finds_all_acknowledged_data(start, monkeypatch):
-    monkeypatch.setattr(query_activity, "_EAGER_SECONDS", 0.0)
-    monkeypatch.setattr(query_activity, "_CATCH_UP_SECONDS", 60.0)
-    async with start(segment_age=0.05, unread_age=60) as running:
+@pytest.mark.parametrize("unread_age", [600, None])
+async def test_query_finds_all_acknowledged_data_of_its_signals(start, unread_age):
+    async with start(segment_age=600, unread_age=unread_age) as running:
         await running.export(request_body("first"))
-        await asyncio.sleep(0.5)  # ten times the age
-        async with running.collector.track_query(["logs", "metrics"]):
-            assert running.count_new_spans() == 0
-        async with running.collector.track_query():
-            assert running.count_new_spans() == 1
-            await running.export(request_body("second"))
-            await asyncio.sleep(0.5)
-            assert running.count_new_spans() == 1  # a slow query causes no further insert
+        assert await count_after_wait(running, ["logs", "metrics"]) == 0
+        assert await count_after_wait(running) == 1
+        asked_at = time.monotonic()
+        await running.export(request_body("second"))
+        assert await count_after_wait(running, asked_at=asked_at) == 1  # a slow query causes no further insert
+        assert await count_after_wait(running) == 2
 
 
 @pytest.mark.slow
-async def test_query_for_a_trace_waits_only_if_the_log_has_a_span_of_it(start, monkeypatch):
-    monkeypatch.setattr(query_activity, "_EAGER_SECONDS", 0.0)
-    monkeypatch.setattr(query_activity, "_CATCH_UP_SECONDS", 60.0)
+async def test_query_for_a_trace_waits_only_if_the_log_has_a_span_of_it(start):
     root = span()
     async with start(segment_age=600, unread_age=600) as running:
 
         async def export_and_count(item):
             await running.export(request({"web": [item]}).SerializeToString())
-            async with running.collector.track_query(["traces"], [root.trace_id]):
-                return running.count_new_spans()
+            return await count_after_wait(running, trace_ids=[root.trace_id])
 
         assert await export_and_count(root) == 1
         assert await export_and_count(span("of another trace")) == 1
@@ -75,61 +62,83 @@ async def test_query_for_a_trace_waits_only_if_the_log_has_a_span_of_it(start, m
 
 
 @pytest.mark.slow
-async def test_query_waits_only_for_spans_of_its_tenant_and_time(start, monkeypatch):
-    monkeypatch.setattr(query_activity, "_EAGER_SECONDS", 0.0)
-    monkeypatch.setattr(query_activity, "_CATCH_UP_SECONDS", 60.0)
+async def test_query_waits_only_for_spans_of_its_tenant_and_time(start):
     now = time.time_ns()
     async with start(segment_age=1, unread_age=600) as running:
-
-        async def count(**need):
-            async with running.collector.track_query(["traces"], **need):
-                return running.count_new_spans()
-
         await running.export(request({"web": [span(start=now - SECOND)]}).SerializeToString())
-        assert await count(tenant="other") == await count(until=now - SECOND) == 0
+        assert await count_after_wait(running, tenant="other") == 0
+        assert await count_after_wait(running, until=now - SECOND) == 0
         await running.export(request({"web": [span("late", start=now - 100 * SECOND)]}).SerializeToString())
-        assert await count(until=now - 100 * SECOND) == 0
-        assert await count(until=now - 99 * SECOND) == 2
+        assert await count_after_wait(running, until=now - 100 * SECOND) == 0
+        assert await count_after_wait(running, until=now - 99 * SECOND) == 2
 
 
 @pytest.mark.slow
-async def test_first_query_waits_for_a_segment_that_has_to_be_rewritten(start, monkeypatch):
-    monkeypatch.setattr(query_activity, "_EAGER_SECONDS", 0.0)
-    monkeypatch.setattr(query_activity, "_CATCH_UP_SECONDS", 60.0)
+async def test_first_query_waits_for_a_segment_that_has_to_be_rewritten(start):
     not_canonical = b"\x08\x00" + request_body()
-    async with start(segment_age=0.05, unread_age=60) as running:
+    async with start(segment_age=0.05, unread_age=600) as running:
         assert (await running.post(not_canonical)).status_code == 200
-        await asyncio.sleep(0.1)  # longer than segment_age
-        async with running.collector.track_query():
-            assert running.count_new_spans() == 1
+        assert await count_after_wait(running) == 1
 
 
 @pytest.mark.slow
-async def test_backlog_delays_only_the_first_queries_and_causes_no_further_inserts(start, monkeypatch):
-    monkeypatch.setattr("spanhouse_collector.write_ahead_log.log._BACKLOG_SECONDS", 1.0)
-    monkeypatch.setattr(query_activity, "_EAGER_SECONDS", 0.0)
+async def test_backlog_is_reported_to_its_tenant_only_and_an_old_one_without_a_wait(start, monkeypatch):
     async with start(segment_age=0.05, unread_age=600) as running:
+        store_for_query, need = running.collector.store_for_query, Need(["traces"], "default")
         async with running.collector.hold_inserts():
-            await running.export(request_body("first"))
-            await asyncio.sleep(0.1)
-            async with asyncio.timeout(100):  # half of the time that waits of two seconds would take
-                for _ in range(100):
-                    async with running.collector.track_query():
-                        pass
+            before = time.time_ns()
+            await running.export(request_body())
+            without_wait = await store_for_query(need, 0)
+            assert (without_wait.since >= before, without_wait.is_overdue) == (True, False)
+            overdue = without_wait._replace(is_overdue=True)
+            assert await store_for_query(need, 0.01) == overdue
+            assert await store_for_query(Need(["traces"], "other"), 3600) == Unstored()
+            await running.collector.store_recent_data(tenant="other")
+
+            await running.collector.seal()
+            monkeypatch.setattr(pipeline, "_BACKLOG_SECONDS", 0)
+            assert await store_for_query(need, 3600) == await store_for_query(need, 0) == overdue
         await running.wait_for_spans(1)
-        await running.export(request_body("second"))
-        await asyncio.sleep(1.5)  # longer than the writer sleeps
-        assert running.count_new_spans() == 1
 
 
-async def test_signal_is_steady_after_half_a_minute_without_a_gap(clock):
-    activity = QueryActivity(do_nothing, 10.0, clock)
-    is_steady = []
-    for gap in (0, 10, 10, 10, 5, 11, 5):
+@pytest.mark.slow
+async def test_job_leaves_the_newest_data_alone(start, monkeypatch):
+    monkeypatch.setattr(query_activity, "_JOB_WAIT_SECONDS", 3600)
+    async with start(segment_age=0, unread_age=600) as running:
+        await running.export(request_body())
+        for min_age, count in ((3600, 0), (0, 1)):
+            monkeypatch.setattr(query_activity, "_JOB_MIN_AGE", min_age)
+            await running.collector.store_recent_data(tenant="default")
+            assert running.count_new_spans() == count
+
+
+async def find_waits(clock, need, gaps):
+    """Return whether a query would wait after each arrival of spans of `shop`. gaps: the seconds before these."""
+    waits = []
+
+    async def catch_up(_signal, _need, seconds, _min_age):
+        waits.append(seconds > 0)
+        return Unstored()
+
+    activity = QueryActivity(catch_up, 10.0, clock)
+    for gap in gaps:
         clock.now += gap
         activity.record_arrival("traces", "shop")
-        is_steady.append(activity.steady_signals() == {"traces"})
-    assert is_steady == [False, False, False, True, True, False, False]
+        await activity.store_for_query(need, 1)
+    return waits
+
+
+async def test_only_a_live_query_skips_a_steady_flow_of_its_tenant(clock):
+    gaps, need = (61, 10, 10, 10, 5, 11, 5), Need(["traces"], "shop", is_live=True)
+    assert await find_waits(clock, need, gaps) == [True, True, True, False, False, True, True]
+    assert all(await find_waits(clock, need._replace(is_live=False), gaps))
+    assert all(await find_waits(clock, need._replace(tenant="other"), gaps))
+
+
+async def test_live_query_waits_in_the_first_minute_only_for_a_trace(clock):
+    need = Need(["traces"], "shop", is_live=True)
+    assert await find_waits(clock, need, [0]) == [False]
+    assert await find_waits(clock, need._replace(trace_ids=[b"id"]), [0]) == [True]
 
 
 async def test_segments_collect_longer_after_the_first_minute(clock):
@@ -138,77 +147,6 @@ async def test_segments_collect_longer_after_the_first_minute(clock):
     clock.now += 61
     assert activity.segment_age("traces", 1.0) == 10.0
     assert activity.segment_age("traces", 20.0) == 20.0
-
-
-async def test_each_query_waits_for_its_signals_and_jobs_at_most_every_five_seconds(clock):
-    waits = []
-
-    async def catch_up(signals, seconds, _need):
-        waits.append((*signals, seconds))
-
-    activity = QueryActivity(catch_up, 10.0, clock)
-    clock.now += 61
-    await run_query(activity)
-    await run_query(activity)
-    await activity.store_recent_data(["metrics"])
-    await activity.store_recent_data(["metrics"])
-    await activity.store_recent_data(["metrics", "logs"])
-    clock.now += 5
-    await activity.store_recent_data(["metrics"])
-    assert waits == [("traces", 2), ("traces", 2), ("metrics", 10), ("logs", 10), ("metrics", 10)]
-
-
-async def test_page_waits_in_the_first_minute_only_for_a_trace(clock):
-    needs = []
-
-    async def catch_up(_signals, _seconds, need):
-        needs.append(need)
-
-    track = partial(QueryActivity(catch_up, 10.0, clock).track_query, ["traces"], is_live=True)
-    async with track(Need()), track(Need([b"id"])):
-        assert needs == [Need([b"id"])]
-
-
-@pytest.mark.parametrize(
-    ("need", "newest"),
-    [
-        (Need(), {"logs"}),
-        (Need(tenant="shop"), {"logs"}),
-        (Need(tenant="shop", until=1), {"logs", "traces"}),
-        (Need(tenant="shop", range_end=1), {"logs", "traces"}),
-        (Need(tenant="quiet"), {"logs", "traces"}),
-    ],
-)
-async def test_newest_data_of_a_tenants_steady_flow_is_stored_only_for_a_range_in_the_past(clock, need, newest):
-    activity, needs = start_steady_flow(clock)
-    activity.record_arrival("traces", "quiet")
-
-    async with activity.track_query(["traces", "logs"], need):
-        assert [set(need.newest) for need in needs] == [newest]
-
-
-@pytest.mark.parametrize(("tenant", "until"), [("shop", 1), ("quiet", 1 << 62)])
-async def test_steady_flow_is_not_stored_for_the_time_by_which_a_rollup_widens_a_range(clock, tenant, until):
-    activity, needs = start_steady_flow(clock)
-
-    async with activity.track_query(["traces"], Need(tenant=tenant, until=1 << 62, range_end=1)):
-        assert [(need.until, set(need.newest)) for need in needs] == [(until, {"traces"})]
-
-
-async def test_job_waits_for_the_insert_that_another_one_has_begun(clock):
-    is_stored = asyncio.Event()
-    activity = QueryActivity(
-        lambda signals, *_: is_stored.wait() if "traces" in signals else asyncio.sleep(0), 10.0, clock
-    )
-    clock.now += 61
-    jobs = [asyncio.create_task(activity.store_recent_data(["traces"])) for _ in range(2)]
-
-    done, _ = await asyncio.wait(jobs, timeout=0.01)
-
-    assert not done
-    await activity.store_recent_data(["logs"])  # another signal does not wait
-    is_stored.set()
-    await asyncio.gather(*jobs)
 
 
 def test_segments_never_collect_longer_if_other_processes_answer_queries(clock):
@@ -230,7 +168,6 @@ def test_open_page_gets_steady_data_at_intervals_and_data_after_a_pause_soon(clo
 
 @pytest.mark.slow
 async def test_open_page_determines_when_segments_are_stored(start, monkeypatch):
-    monkeypatch.setattr(query_activity, "_EAGER_SECONDS", 0.0)
     monkeypatch.setattr(query_activity, "_PAGE_SECONDS", 0.0)
     async with start(segment_age=0.05, unread_age=600) as running:
         with running.collector.track_page():

@@ -1,12 +1,14 @@
 import asyncio
 import gzip
 import json
+from contextlib import ExitStack
 
 import grpc
 import pytest
 from google.rpc.status_pb2 import Status
 from grpc import aio
 from spanhouse_collector import receiver
+from spanhouse_collector.admission import request_limiter
 from spanhouse_collector.admission.request_limiter import RequestLimiter
 from spanhouse_collector.errors import MalformedRequest, RetryableError
 
@@ -23,14 +25,14 @@ BODY = request_body()
 
 def test_single_request_gets_memory_beyond_the_limit():
     limiter = RequestLimiter(100, max_requests=10)
-    with limiter.slot() as large:
+    with limiter.slot("shop") as large:
         large.reserve(60)
         large.reserve(60)
-        with limiter.slot() as other, pytest.raises(RetryableError):
+        with limiter.slot("shop") as other, pytest.raises(RetryableError):
             other.reserve(1)
-    with limiter.slot() as first, limiter.slot() as second:
+    with limiter.slot("shop") as first, limiter.slot("shop") as second:
         first.reserve(50)
-        second.reserve(50)
+        second.reserve(44)  # the rest is for other tenants
         with pytest.raises(RetryableError):
             first.reserve(1)
     assert limiter.reserved_bytes == 0
@@ -38,17 +40,17 @@ def test_single_request_gets_memory_beyond_the_limit():
 
 def test_delay_depends_on_the_speed_of_earlier_requests():
     clock = Clock()
-    limiter = RequestLimiter(1000, max_requests=10, clock=clock)
-    slots = [limiter.slot() for _ in range(10)]
+    limiter = RequestLimiter(1066, max_requests=10, clock=clock)
+    slots = [limiter.slot("shop") for _ in range(10)]
     for slot in slots:
         slot.__enter__()
         slot.reserve(100)
     for _ in range(50):  # a request ends and another starts every half second
         clock.now += 0.5
         slots.pop(0).__exit__(None, None, None)
-        slots.append(limiter.slot().__enter__())
+        slots.append(limiter.slot("shop").__enter__())
         slots[-1].reserve(100)
-    for refused_call in (lambda: limiter.slot().__enter__(), lambda: slots[0].reserve(1)):
+    for refused_call in (lambda: limiter.slot("shop").__enter__(), lambda: slots[0].reserve(1)):
         with pytest.raises(RetryableError) as error:
             refused_call()
         assert 4.5 <= error.value.retry_after <= 8
@@ -56,17 +58,17 @@ def test_delay_depends_on_the_speed_of_earlier_requests():
 
 def test_refused_requests_do_not_shorten_the_delay():
     clock = Clock()
-    limiter = RequestLimiter(1000, max_requests=10, clock=clock)
-    slots = [limiter.slot().__enter__() for _ in range(9)]
+    limiter = RequestLimiter(1066, max_requests=10, clock=clock)
+    slots = [limiter.slot("shop").__enter__() for _ in range(9)]
     for slot in slots:
         slot.reserve(100)
     for _ in range(200):
         clock.now += 0.05
-        slot = limiter.slot().__enter__()
+        slot = limiter.slot("shop").__enter__()
         slot.reserve(1)
         slot.__exit__(MalformedRequest, MalformedRequest("invalid"), None)
-    limiter.slot().__enter__()
-    for refused_call in (lambda: limiter.slot().__enter__(), lambda: slots[0].reserve(500)):
+    limiter.slot("shop").__enter__()
+    for refused_call in (lambda: limiter.slot("shop").__enter__(), lambda: slots[0].reserve(500)):
         with pytest.raises(RetryableError) as error:
             refused_call()
         assert error.value.retry_after >= 9
@@ -74,7 +76,7 @@ def test_refused_requests_do_not_shorten_the_delay():
 
 def test_large_requests_do_not_use_the_memory_of_small_ones():
     limiter = RequestLimiter(100 * MIB, max_requests=10)
-    with limiter.slot() as large, limiter.slot() as small, limiter.slot() as other:
+    with limiter.slot("shop") as large, limiter.slot("shop") as small, limiter.slot("shop") as other:
         for _ in range(100):
             large.reserve(MIB)
         small.reserve(MIB)
@@ -160,7 +162,8 @@ class SlowClient:
 
 @pytest.fixture(autouse=True)
 def long_read_timeout(monkeypatch):
-    """Keep the timeout from releasing memory that a disconnect must release."""
+    """Keep the timeouts from releasing memory that a disconnect must release."""
+    monkeypatch.setattr(request_limiter, "_STALL_SECONDS", 3600)
     monkeypatch.setattr(receiver, "_READ_TIMEOUT", 3600)
 
 
@@ -172,8 +175,8 @@ async def wait_for_reserved_bytes(running, size):
 @pytest.mark.anyio
 async def test_unfinished_bodies_count_towards_the_memory_limit(start):
     async with start(pending_bytes=MIB) as running:
-        clients = [await SlowClient.connect(running, MIB - 1000) for _ in range(2)]
-        await wait_for_reserved_bytes(running, 2 * (MIB // 2 - 500))
+        clients = [await SlowClient.connect(running, MIB - 100_000) for _ in range(2)]
+        await wait_for_reserved_bytes(running, MIB - 100_000)
         response = await running.post(bytes(MIB // 2))
         assert (response.status_code, int(response.headers["retry-after"])) == (503, 1)
         assert "memory limit" in Status.FromString(response.content).message
@@ -219,6 +222,84 @@ async def test_grpc_call_is_refused_before_its_message_arrives(start):
             await done.pop()
         for call in pending:
             call.cancel()
+
+
+class Uploads(ExitStack):
+    """Requests whose bodies are being read. aborted: the names of those that had to give way."""
+
+    def __init__(self, **limits):
+        super().__init__()
+        self.clock, self.aborted = Clock(), []
+        self.limiter = RequestLimiter(**limits, clock=self.clock)
+
+    def begin(self, name, size=100):
+        slot = self.enter_context(self.limiter.slot(tenant=name[0]))
+        self.enter_context(self.limiter.uploading(slot, lambda: self.aborted.append(name)))
+        slot.reserve(size)
+        return slot
+
+
+def test_stalled_upload_gives_way_and_one_that_makes_progress_does_not():
+    with Uploads(max_bytes=MIB, max_requests=2) as uploads:
+        fast, trickling = uploads.begin("a-fast"), uploads.begin("a-trickling")
+        with pytest.raises(RetryableError, match="max_requests"):
+            uploads.begin("a-early")
+        uploads.clock.now += request_limiter._STALL_SECONDS
+        fast.reserve(20_000)
+        trickling.reserve(1)
+
+        uploads.begin("a-new")
+
+        with pytest.raises(RetryableError, match="max_requests"):
+            uploads.begin("a-late")
+        with pytest.raises(RetryableError, match="stalled"):
+            trickling.reserve(1)
+        assert uploads.aborted == ["a-trickling"]
+    assert (uploads.limiter.requests, uploads.limiter.reserved_bytes) == (0, 0)
+
+
+def test_stalled_uploads_give_up_as_much_memory_as_is_needed():
+    with Uploads(max_bytes=1600, max_requests=10) as uploads:
+        uploads.begin("a-empty", 0)
+        for name in ("a1", "a2", "a3"):
+            uploads.begin(name, 500)
+        uploads.clock.now += request_limiter._STALL_SECONDS
+        uploads.begin("b", 600)
+        assert uploads.aborted == ["a1", "a2"]
+
+
+def test_flood_neither_takes_the_last_slots_nor_evicts_a_smaller_tenant():
+    with Uploads(max_bytes=MIB, max_requests=32) as uploads:
+        uploads.begin("b-slow")
+        uploads.clock.now += request_limiter._STALL_SECONDS
+        for _ in range(29):
+            uploads.begin("a")
+        with pytest.raises(RetryableError, match="max_requests"):
+            uploads.begin("a")
+        uploads.begin("c")
+        assert uploads.aborted == []
+
+
+@pytest.mark.slow
+@pytest.mark.anyio
+async def test_stalled_uploads_give_way_over_both_protocols(start, monkeypatch):
+    async def send_nothing():
+        await asyncio.Event().wait()
+        yield b""
+
+    monkeypatch.setattr(request_limiter, "_STALL_SECONDS", 0)
+    async with start(max_requests=1) as running:
+        client = await SlowClient.connect(running, 1000)
+        await wait_for_reserved_bytes(running, 500)
+        await running.export(request_body())
+        assert (await client.reader.readline()).startswith(b"HTTP/1.1 503 ")
+        await client.disconnect()
+
+        call = running.channel.stream_unary(EXPORT)(send_nothing())
+        await wait_until(lambda: running.collector._receiver.limiter.requests)
+        assert (await running.post(request_body())).status_code == 200
+        assert await call.code() is grpc.StatusCode.UNAVAILABLE
+        assert "stalled" in await call.details()
 
 
 @pytest.mark.slow

@@ -15,7 +15,7 @@ from spanhouse_collector.write_ahead_log.writer import max_busy_size
 from tests.collector.conftest import wait_until
 from tests.collector.fault_injection import fail_calls
 from tests.collector.traces import request_body
-from tests.collector.wal_files import close_and_read, open_files_in, open_log, write
+from tests.collector.wal_files import append, close_and_read, open_files_in, open_log, write
 from tests.support.clock import Clock
 from tests.support.spans import frame
 
@@ -150,15 +150,15 @@ async def test_failed_writes_do_not_shorten_the_delay(tmp_path, monkeypatch):
     monkeypatch.setattr(capacity, "_write_rate", DrainRate(clock))
     with monkeypatch.context() as patch:
         patch.setattr(os, "writev", writev)
-        writes = [log.append(b"", bytes(40), 1, b"")]
-        await wait_until(lambda: not log._writer._frames)
-        writes.append(log.append(b"", bytes(40), 1, b""))
+        writes = [append(log, bytes(40))]
+        await wait_until(lambda: not log._writers[0]._frames)
+        writes.append(append(log, bytes(40)))
         clock.now += 8
         may_fail.release()
         with pytest.raises(OSError, match="No space left"):
             await writes[0]
         with pytest.raises(RetryableError, match="wait for the disk") as error:
-            log.append(b"", bytes(80), 1, b"")
+            append(log, bytes(80))
         may_fail.release()
         with pytest.raises(OSError, match="No space left"):
             await writes[1]
@@ -177,11 +177,11 @@ async def test_refused_frame_uses_no_capacity(tmp_path):
 
 async def test_closing_log_refuses_new_frames_and_keeps_accepted_ones(tmp_path):
     log = await open_log(tmp_path)
-    write_future = log.append(b"", frame(request_body()), 1, b"")
+    write_future = append(log, frame(request_body()))
     close_task = asyncio.create_task(log.close())
     await asyncio.sleep(0)
     with pytest.raises(RetryableError):
-        log.append(b"", frame(request_body()), 1, b"")
+        append(log, frame(request_body()))
     await close_task
     await write_future
     assert await log.queue.take() is not None

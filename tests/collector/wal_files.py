@@ -1,4 +1,5 @@
 import asyncio
+import time
 from contextlib import suppress
 from pathlib import Path
 
@@ -9,6 +10,7 @@ from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics, Sig
 from spanhouse_collector.quarantine import Quarantine
 from spanhouse_collector.signals import TRACES
 from spanhouse_collector.write_ahead_log import LogCapacity, WriteAheadLog
+from spanhouse_collector.write_ahead_log.contents import Content
 
 
 async def open_log(directory, *, signal=TRACES, capacity=None, on_written=lambda keys: None, **config):
@@ -27,8 +29,12 @@ async def open_log(directory, *, signal=TRACES, capacity=None, on_written=lambda
     return log
 
 
-async def write(log, *frames):
-    writes = [log.append(b"", data, 1, data[:16]) for data in frames]
+def append(log, data, tenant="default"):
+    return log.append(b"", data, 1, data[:16], tenant, Content(len(data), time.time_ns()))
+
+
+async def write(log, *frames, tenant="default"):
+    writes = [append(log, data, tenant) for data in frames]
     await asyncio.gather(*writes)
 
 

@@ -110,7 +110,7 @@ class TenantWorker:
         try:
             with self._runtime.options.priority.urgent() if is_due else nullcontext():
                 if is_due and (catch_up := self._runtime.options.catch_up):
-                    await catch_up(self.evaluator.signals(groups))
+                    await catch_up(self.evaluator.signals(groups), tenant=self._tenant)
                 async with self._runtime.query_slots:
                     now = self._clock()
                     try:
@@ -187,12 +187,13 @@ class TenantWorker:
         settings = self._config.settings
         if settings.analysis:
             await self._runtime.options.priority.give_way()
+            catch_up = self._runtime.options.catch_up
             changes = await run_analyses(
                 self._runtime.queries(self._tenant),  # they can take a minute, for which rules must not wait
                 [*settings.analyses, *(stored.slo for stored in self._runtime.stored_slos(self._tenant))],
                 state=self._state,
                 now=self._clock(),
-                catch_up=self._runtime.options.catch_up,
+                catch_up=partial(catch_up, tenant=self._tenant) if catch_up else None,
             )
             await self._commit(changes)
         if settings.builtin_rules and self._tenant != OWN_TENANT:  # which lacks the rule for these exceptions

@@ -6,6 +6,7 @@ Exporters send the same bytes again if they get no response in time ("OTLP/HTTP 
 import asyncio
 import logging
 import os
+import threading
 from collections import OrderedDict
 from collections.abc import Sequence
 from pathlib import Path
@@ -66,6 +67,7 @@ class RecentRequestsFile:
         self._count = 0
         self._file: int | None = None
         self._has_warned = False
+        self._lock = threading.Lock()
 
     def open(self) -> list[bytes]:
         """Open the current file, and return the keys of both files, oldest first. Raises OSError."""
@@ -76,24 +78,29 @@ class RecentRequestsFile:
 
     def append(self, keys: Sequence[bytes]) -> None:
         """Add the keys of stored requests. Errors are only logged, because the requests are safe on disk."""
-        try:
-            if self._count >= self._max_requests:
-                self.close()
-                self._path.replace(self._previous_path)
-                self._count = 0
-            if self._file is None:
-                self._file = self._open_file()
-            os.pwrite(self._file, b"".join(keys), self._count * KEY_SIZE)
-            self._count += len(keys)
-        except OSError as error:
-            if not self._has_warned:
-                logger.warning("cannot write %s, a restart may store repeated requests twice: %s", self._path, error)
-            self._has_warned = True
+        with self._lock:  # each lane of the WAL has a thread
+            try:
+                self._write(keys)
+            except OSError as error:
+                if not self._has_warned:
+                    message = "cannot write %s, a restart may store repeated requests twice: %s"
+                    logger.warning(message, self._path, error)
+                self._has_warned = True
 
     def close(self) -> None:
         if self._file is not None:
             os.close(self._file)
             self._file = None
+
+    def _write(self, keys: Sequence[bytes]) -> None:
+        if self._count >= self._max_requests:
+            self.close()
+            self._path.replace(self._previous_path)
+            self._count = 0
+        if self._file is None:
+            self._file = self._open_file()
+        os.pwrite(self._file, b"".join(keys), self._count * KEY_SIZE)
+        self._count += len(keys)
 
     def _open_file(self) -> int:
         return os.open(self._path, os.O_WRONLY | os.O_CREAT, 0o600)

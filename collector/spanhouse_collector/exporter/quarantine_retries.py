@@ -13,6 +13,7 @@ from spanhouse_storage.ingest.frame import SEGMENT_SUFFIX, read_segment
 
 from spanhouse_collector.quarantine import Quarantine, QuarantineKind
 from spanhouse_collector.write_ahead_log import Segment, WriteAheadLog
+from spanhouse_collector.write_ahead_log.contents import Content, summarize_frames
 
 logger = logging.getLogger(__name__)
 
@@ -43,12 +44,12 @@ class QuarantineRetries:
         if not self._quarantine.has_retry_directory():  # costs much less than a worker thread
             return
         for path in await to_thread.run_sync(self._quarantine.retry_paths):
-            segment = await to_thread.run_sync(self._move_to_wal, path)
-            if segment is not None:
-                self._wal.add_quarantined(segment)
+            if moved := await to_thread.run_sync(self._move_to_wal, path):
+                segment, contents = moved
+                self._wal.add_quarantined(segment, contents)
                 logger.info("segment %s: taken out of quarantine, storing it again", segment.path.name)
 
-    def _move_to_wal(self, path: Path) -> Segment | None:
+    def _move_to_wal(self, path: Path) -> tuple[Segment, dict[str, Content]] | None:
         """Move a quarantined file into the WAL. If it is damaged, put it back and return None."""
         data, frames, damage = read_segment(path)
         if damage or not frames:
@@ -60,4 +61,5 @@ class QuarantineRetries:
         path.rename(segment_path)
         sync_directory(self._wal.directory)
         self._quarantine.remove_metadata(path)
-        return Segment(segment_path, len(data), sum(frame.items for frame in frames), was_quarantined=True)
+        segment = Segment(segment_path, len(data), sum(frame.items for frame in frames), was_quarantined=True)
+        return segment, summarize_frames(frames)

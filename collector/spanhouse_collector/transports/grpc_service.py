@@ -52,10 +52,10 @@ class ExportService:
         headers = {name: value for name, value in metadata if isinstance(value, str)}
         peer = unquote(context.peer().partition(":")[2])  # such as ipv6:%5B::1%5D:50000
         admission = await self._receiver.authenticator.admit_data(headers, peer)
-        with self._receiver.limiter.slot(self._signal.share) as slot:
+        with self._receiver.limiter.slot(admission.tenant, self._signal.share) as slot:
             if admission.has_one_tenant:
                 self._receiver.check_rate(self._signal, admission.tenant)
-            async with self._receiver.body_timeout():
+            async with self._receiver.body_timeout(slot):
                 body = await context.read()
             if not isinstance(body, bytes):
                 raise await self._missing_message_error()

@@ -89,7 +89,7 @@ class OtlpEndpoint:
             authenticator = self._receiver.authenticator
             admission = await authenticator.admit_agent(head.headers, peer) if self._admits_agents else None
             admission = admission or await authenticator.admit_data(head.headers, peer)
-            with self._receiver.limiter.slot(self._signal.share) as slot:
+            with self._receiver.limiter.slot(admission.tenant, self._signal.share) as slot:
                 if admission.has_one_tenant:
                     self._receiver.check_rate(self._signal, admission.tenant)
                 request = await self._read_request(admission.tenant, head, receive, slot)
@@ -162,7 +162,7 @@ class OtlpEndpoint:
             raise too_large(self._max_body)
         chunks: list[bytes] = []
         size, has_more = 0, True
-        async with self._receiver.body_timeout():
+        async with self._receiver.body_timeout(slot):
             while has_more:
                 message = await receive()
                 if message["type"] == "http.disconnect":

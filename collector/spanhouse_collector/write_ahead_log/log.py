@@ -2,8 +2,9 @@
 
 import asyncio
 import logging
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 
 from anyio import to_thread
@@ -15,7 +16,7 @@ from spanhouse_collector.export_activity import ExportActivity
 from spanhouse_collector.internal_telemetry.metrics import SignalMetrics
 from spanhouse_collector.quarantine import Quarantine
 from spanhouse_collector.write_ahead_log.capacity import LogCapacity
-from spanhouse_collector.write_ahead_log.contents import Contents
+from spanhouse_collector.write_ahead_log.contents import Batch, Content, Contents
 from spanhouse_collector.write_ahead_log.queue import Priority, SegmentQueue
 from spanhouse_collector.write_ahead_log.recovery import RecoveredSegment, recover_segments
 from spanhouse_collector.write_ahead_log.segment import Segment
@@ -23,12 +24,9 @@ from spanhouse_collector.write_ahead_log.writer import PendingFrame, SegmentWrit
 
 logger = logging.getLogger(__name__)
 
-# If the export lags further behind, a wait would only delay each query and each round of rules.
-_BACKLOG_SECONDS = 45.0
-
 
 class WriteAheadLog:
-    """The WAL files ("segments") of one signal: the open one, and complete ones that wait for export.
+    """The WAL files ("segments") of one signal: an open one for each lane, and complete ones that wait for export.
 
     on_written: function that gets the keys of requests once they are on disk. segment_age: function that returns the
     seconds after which the open segment is closed. queue: the segments to export. All callers must use the same event
@@ -53,12 +51,12 @@ class WriteAheadLog:
         self._metrics = metrics
         self._capacity = capacity
         self._segment_age = segment_age
-        self._writer: SegmentWriter | None = None
+        self._writers: dict[int, SegmentWriter] = {}  # by lane; empty unless the WAL is open
+        self._last_writer: SegmentWriter | None = None
         self.queue = SegmentQueue()
         self.exports = ExportActivity()
-        self.contents = Contents()
+        self.contents = Contents(config.segment_bytes)
         self._sealed_segments: set[Segment] = set()
-        self._segment_replaced = asyncio.Event()
 
     async def open(self, on_frame: Callable[[Frame], None], first_token: str | None = None) -> None:
         """Recover the WAL files of an earlier process, and start to write new ones. Raises OSError.
@@ -74,40 +72,36 @@ class WriteAheadLog:
         _log_recovery(recovered_segments)
         for recovered_segment in recovered_segments:
             if recovered_segment.frames:
-                self._capacity.add_segment(recovered_segment.segment.size)
                 is_first = recovered_segment.segment.token == first_token
-                self._put(recovered_segment.segment, Priority.FIRST if is_first else Priority.NORMAL)
-        self._writer = SegmentWriter(
-            self.directory,
-            self._config,
-            segment_age=self._segment_age,
-            is_exporter_busy=lambda: self.queue.has_next,
-            on_sealed=self._put_sealed,
-            on_written=self._on_written,
-            metrics=self._metrics,
-        )
-        self._writer.start()
+                priority = Priority.FIRST if is_first else Priority.NORMAL
+                self._add_file(recovered_segment.segment, recovered_segment.contents, priority)
+        self._start_writer(0)
 
-    def append(self, header: bytes, body: bytes, items: int, key: bytes, share: float = 1.0) -> asyncio.Future[None]:
+    def append(
+        self, header: bytes, body: bytes, items: int, key: bytes, tenant: str, content: Content, share: float = 1.0
+    ) -> asyncio.Future[None]:
         """Queue a request. Return a future that is done once it is on disk. Raises RetryableError without capacity."""
-        if self._writer is None:
+        if not self._writers:
             delay = self._capacity.record_outage()
             raise RetryableError("the collector is not ready to write", delay, RetryCause.STARTING)
-        frame = PendingFrame(header, body, items, key, asyncio.get_running_loop().create_future())
-        self._capacity.check(frame.size, share)
-        self._capacity.add_write(frame.size, frame.write)
-        self._writer.append(frame)
-        return frame.write
+        self._capacity.check(tenant, content.size, share)
+        lane = self.contents.choose_lane(tenant)
+        writer = self._writers.get(lane) or self._start_writer(lane)
+        write = asyncio.get_running_loop().create_future()
+        self._capacity.add_write(tenant, content.size, write)
+        writer.append(PendingFrame(header, body, items, key, write, partial(self.contents.add, lane, tenant, content)))
+        self._last_writer = writer
+        return write
 
     @property
     def error(self) -> str | None:
         """The reason why the last write to the WAL failed, None after a success."""
-        return self._writer.error if self._writer is not None else None
+        return self._last_writer.error if self._last_writer is not None else None
 
     @property
     def pause(self) -> float:
-        """Seconds in which no request arrived before the open segment."""
-        writer = self._writer  # also read by the writer's thread
+        """Seconds in which no request arrived before the open segment of the last request."""
+        writer = self._last_writer  # also read by the threads of the writers
         return writer.pause if writer is not None else 0.0
 
     @property
@@ -127,23 +121,17 @@ class WriteAheadLog:
         return max((segment.age for segment in segments if not segment.was_quarantined), default=0.0)
 
     async def seal_if_older(self, age: float) -> None:
-        if self._writer is not None:
-            await self._writer.seal_if_older(age)
+        await asyncio.gather(*(writer.seal_if_older(age) for writer in self._writers.values()))
 
-    async def catch_up(self, age: float, seconds: float) -> None:
-        """Wait at most `seconds` until the data is exported that has been in the WAL for at least `age` seconds."""
-        if self._writer is None:
-            return
+    async def store(self, batches: Sequence[Batch], seconds: float) -> None:
+        """Seal the open ones of some segments, and wait at most `seconds` until all are exported."""
         with suppress(TimeoutError):
             async with asyncio.timeout(seconds):
-                await self._writer.seal_if_older(age)
-                if self.oldest_age > age + _BACKLOG_SECONDS:
-                    return
-                tokens = tuple(segment.token for segment in self._sealed_segments if segment.age >= age)
-                # Tokens of replacements start with the one of the original.
-                while any(segment.token.startswith(tokens) for segment in self._sealed_segments):
-                    self._segment_replaced.clear()
-                    await self._segment_replaced.wait()
+                for batch in batches:
+                    if batch.sealed_at is None and batch.lane in self._writers:
+                        await self._writers[batch.lane].seal_if_older(0.0)
+                for batch in batches:
+                    await batch.is_stored.wait()
 
     def replace(self, segment: Segment, replacements: Sequence[Segment]) -> None:
         """Remove a WAL file from the list of waiting ones, and queue its replacements for export.
@@ -152,10 +140,10 @@ class WriteAheadLog:
         content. A file that was just rewritten or assigned to shards is exported next. All others come after the files
         that have not failed.
         """
-        self._capacity.replace_segment(segment.size, sum(replacement.size for replacement in replacements))
+        stored_bytes = self.contents.replace(segment, replacements)
+        replacement_size = sum(replacement.size for replacement in replacements)
+        self._capacity.replace_segment(segment.size, replacement_size, stored_bytes)
         self._sealed_segments.discard(segment)
-        self.contents.forget(segment.token)
-        self._segment_replaced.set()
         self.exports.record()
         for replacement in replacements:
             is_new_version = replacement.is_rewritten and replacement.token != segment.token
@@ -166,25 +154,42 @@ class WriteAheadLog:
         """Queue a WAL file again that was taken from the queue, after all files that have not failed."""
         self.queue.put(segment, Priority.FAILED)
 
-    def add_quarantined(self, segment: Segment) -> None:
+    def add_quarantined(self, segment: Segment, contents: Mapping[str, Content]) -> None:
         """Queue a WAL file from quarantine for export, after all files that have not failed."""
-        self._capacity.add_segment(segment.size)
-        self._put(segment, Priority.FAILED)
+        self._add_file(segment, contents, Priority.FAILED)
 
     async def close(self) -> None:
         """Write all accepted requests to disk. After the last segment, `queue.take` returns None."""
-        writer, self._writer = self._writer, None
-        if writer is not None:
+        writers, self._writers = self._writers, {}
+        for writer in writers.values():
             await to_thread.run_sync(writer.close)
         self.queue.close()
 
-    def _put_sealed(self, segment: Segment) -> None:
-        self.contents.seal(segment.token)
-        self._put(segment)
+    def _start_writer(self, lane: int) -> SegmentWriter:
+        writer = SegmentWriter(
+            self.directory,
+            self._config,
+            segment_age=self._segment_age,
+            is_exporter_busy=partial(self.queue.has_next, lane),
+            on_sealed=partial(self._put_sealed, lane),
+            on_written=self._on_written,
+            metrics=self._metrics,
+        )
+        writer.start()
+        self._writers[lane] = writer
+        return writer
 
-    def _put(self, segment: Segment, priority: Priority = Priority.NORMAL) -> None:
+    def _add_file(self, segment: Segment, contents: Mapping[str, Content], priority: Priority) -> None:
+        self._capacity.add_segment({tenant: content.size for tenant, content in contents.items()})
+        self._put(segment, priority, self.contents.add_file(segment, contents))
+
+    def _put_sealed(self, lane: int, segment: Segment) -> None:
+        self.contents.seal(lane, segment)
+        self._put(segment, Priority.NORMAL, lane)
+
+    def _put(self, segment: Segment, priority: Priority, lane: int = 0) -> None:
         self._sealed_segments.add(segment)
-        self.queue.put(segment, priority)
+        self.queue.put(segment, priority, lane)
 
 
 def _log_recovery(recovered_segments: Sequence[RecoveredSegment]) -> None:

@@ -1,7 +1,7 @@
 """Recovery of WAL files that an earlier process left. The last file may be incomplete after a crash."""
 
 import logging
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -9,6 +9,7 @@ from spanhouse_runtime.durable_files import TEMPORARY_SUFFIX, sync_directory, wr
 from spanhouse_storage.ingest.frame import SEGMENT_SUFFIX, DamagedRange, Frame, read_segment
 
 from spanhouse_collector.quarantine import Quarantine, QuarantineKind
+from spanhouse_collector.write_ahead_log.contents import Content, summarize_frames
 from spanhouse_collector.write_ahead_log.replacement import original_path
 from spanhouse_collector.write_ahead_log.segment import Segment, find_read_error
 
@@ -22,6 +23,7 @@ class RecoveredSegment:
     segment: Segment
     frames: int
     damage: Sequence[DamagedRange]
+    contents: Mapping[str, Content]
 
 
 def recover_segments(
@@ -64,7 +66,8 @@ def _recover(path: Path, quarantine: Quarantine, on_frame: Callable[[Frame], Non
         quarantine_damage(path, data, damage, quarantine)
         write_durably(path, (data[frame.start : frame.end] for frame in frames))
     size = sum(frame.end - frame.start for frame in frames)
-    return RecoveredSegment(Segment(path, size, sum(frame.items for frame in frames)), len(frames), damage)
+    segment = Segment(path, size, sum(frame.items for frame in frames))
+    return RecoveredSegment(segment, len(frames), damage, summarize_frames(frames))
 
 
 def quarantine_damage(path: Path, data: memoryview, damage: Sequence[DamagedRange], quarantine: Quarantine) -> None:

@@ -32,17 +32,17 @@ def max_busy_size(segment_bytes: int) -> int:
 
 @dataclass(frozen=True, slots=True)
 class PendingFrame:
-    """A request that waits to be written to the WAL. key: hash to recognize repetitions."""
+    """A request that waits to be written to the WAL. key: hash to recognize repetitions.
+
+    on_success: is called on the event loop before `write` is done, and before the segment is reported as closed.
+    """
 
     header: bytes
     body: bytes
     items: int
     key: bytes
     write: asyncio.Future[None]
-
-    @property
-    def size(self) -> int:
-        return len(self.header) + len(self.body)
+    on_success: Callable[[], None]
 
 
 class SegmentWriter:
@@ -222,6 +222,8 @@ class SegmentWriter:
 
 def _finish_writes(frames: list[PendingFrame], error: Exception | None) -> None:
     for frame in frames:
+        if error is None:
+            frame.on_success()
         if frame.write.done():
             continue
         if error is None:

@@ -1,7 +1,6 @@
 """The adapter that turns an HTTP request into the call of an operation, and its result into a response."""
 
 import json
-import time
 from collections.abc import Callable, Iterable
 from typing import Any
 from urllib.parse import parse_qsl, unquote
@@ -9,12 +8,10 @@ from urllib.parse import parse_qsl, unquote
 import orjson
 from anyio import to_thread
 from pydantic import BaseModel
-from spanhouse_access.control import AccessControl
-from spanhouse_storage import Store, StoreError
+from spanhouse_storage import StoreError
 from starlette.requests import Request
 from starlette.responses import Response
 
-from spanhouse_query.config import QueryConfig
 from spanhouse_query.http_api.admission import (
     READING,
     TENANT_PARAMETER,
@@ -33,8 +30,6 @@ from spanhouse_query.http_api.problems import (
     problem_from_error,
     unknown_parameter,
 )
-from spanhouse_query.http_api.recent_data import TrackQuery
-from spanhouse_query.store_access.query_cache import QueryCache
 
 _FORM = "application/x-www-form-urlencoded"
 _MAX_WARNING_LENGTH = 200
@@ -56,20 +51,9 @@ class EndpointAdapter:
     on_store_error: function that is called with the problem type of each failed store query.
     """
 
-    def __init__(
-        self,
-        endpoint: Endpoint,
-        store: Store,
-        settings: QueryConfig,
-        cache: QueryCache,
-        access: AccessControl,
-        on_store_error: Callable[[str], None],
-        clock: Callable[[], int] = time.time_ns,
-        track_query: TrackQuery | None = None,
-        steady_signals: Callable[[], set[str]] = set,
-    ) -> None:
+    def __init__(self, endpoint: Endpoint, operations: Operations, on_store_error: Callable[[str], None]) -> None:
         self._endpoint = endpoint
-        self._operations = Operations(store, settings, access, cache, clock, track_query, steady_signals)
+        self._operations = operations
         self._on_store_error = on_store_error
 
     async def handle(self, request: Request) -> Response:
@@ -107,6 +91,7 @@ class EndpointAdapter:
     async def _respond(self, request: Request) -> Response:
         endpoint = self._endpoint
         warnings: list[str] = []
+        headers: dict[str, str] = {}
 
         async def parse(admission: Admission, now: int) -> Parameters:
             only_reads_file = endpoint.takes_file and endpoint.permission in READING
@@ -119,6 +104,7 @@ class EndpointAdapter:
         async def handle(context: RequestContext, parameters: Parameters) -> BaseModel | Response:
             answer = await endpoint.bound_handler(context, parameters)
             warnings.extend(context.reader.all_warnings)
+            headers.update(context.reader.freshness_headers)
             return answer
 
         takes_tenant = TENANT_PARAMETER in endpoint.parameters.model_fields
@@ -126,6 +112,7 @@ class EndpointAdapter:
         call = Call.from_request(self._operations.access, request, tenant)
         response = await self._operations.run(call, endpoint.permission, parse, handle, endpoint.signals)
         http_response = await self._encode(response, warnings)
+        http_response.headers.update(headers)
         for warning in warnings:  # the answers of Tempo and Jaeger have no field for them
             http_response.headers.append("Warning", f"299 - {json.dumps(warning[:_MAX_WARNING_LENGTH])}")
         return http_response

@@ -3,6 +3,7 @@
 import time
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Mapping
+from contextlib import nullcontext
 from dataclasses import replace
 from typing import Any
 
@@ -11,6 +12,8 @@ from pydantic import BaseModel
 from spanhouse_access.control import AccessControl
 from spanhouse_access.origin import Origin
 from spanhouse_access.roles import Action
+from spanhouse_runtime.turns import Turns
+from spanhouse_runtime.unstored_data import Need
 from spanhouse_storage import Store
 from starlette.responses import Response
 
@@ -18,17 +21,22 @@ from spanhouse_query.config import QueryConfig
 from spanhouse_query.http_api.admission import TENANT_PARAMETER, Admission, Call, Permission, admit, report_refusals
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import NoParameters, Parameters, RangeParameters
-from spanhouse_query.http_api.recent_data import RecentData, TrackQuery
+from spanhouse_query.http_api.recent_data import RecentData, StoreForQuery
 from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_query.store_access.query_cache import QueryCache
 from spanhouse_query.tracer import TENANT_ATTRIBUTE
+
+_MAX_WAIT_SECONDS = 5.0  # for recent data
+_MIN_SLOTS = 16
 
 
 class Operations:
     """The operations of a process by name. All transports share it.
 
-    clock: returns Unix nanoseconds. track_query: lets the collector of this process store the recent data that a
-    handler reads.
+    clock: returns Unix nanoseconds.
+    store_for_query: lets the collector of this process store the recent data that a handler reads.
+    delays: without such a collector, the seconds for which those of other processes gather each signal.
+    turns: the slots for requests that read telemetry. They also limit how many threads a tenant can occupy.
     """
 
     def __init__(
@@ -38,16 +46,18 @@ class Operations:
         access: AccessControl,
         cache: QueryCache | None = None,
         clock: Callable[[], int] = time.time_ns,
-        track_query: TrackQuery | None = None,
-        steady_signals: Callable[[], set[str]] = set,
+        store_for_query: StoreForQuery | None = None,
+        delays: Mapping[str, float] | None = None,
     ) -> None:
         self.store = store
         self.settings = settings
         self.access = access
         self.cache = QueryCache() if cache is None else cache
         self.clock = clock
-        self.track_query = track_query
-        self.steady_signals = steady_signals
+        self.slots = max(_MIN_SLOTS, 2 * store.queries.size)
+        self.turns = Turns(self.slots, spare=self.slots)
+        self._store_for_query = store_for_query
+        self._delays = delays or {}
         self._endpoints: list[Endpoint] = []
 
     def __iter__(self) -> Iterator[Endpoint]:
@@ -108,16 +118,23 @@ class Operations:
                     if isinstance(arguments, RangeParameters) and not arguments.compares:
                         context.reader.time_range = arguments.range
                     recent_data = await self._store_recent_data(context, set(signals), arguments)
-                    return await handler(replace(context, recent_data=recent_data), arguments)
+                    async with self.turns.take() if signals and permission is Action.READ else nullcontext():
+                        return await handler(replace(context, recent_data=recent_data), arguments)
+
+    def recent_data(self, context: RequestContext, signals: Collection[str], *, is_live: bool) -> RecentData:
+        """Return the means with which a request that begins now waits for acknowledged data."""
+        reader = context.reader
+        if self._delays and signals:
+            reader.delay_ms = round(1000 * max(self._delays[signal] for signal in signals))
+        need = Need(signals, reader.tenant, is_live=is_live, asked_at=time.monotonic())
+        seconds = 0.0 if context.is_refresh else min(_MAX_WAIT_SECONDS, self.store.queries.limits.seconds / 2)
+        return RecentData(self._store_for_query, need, seconds, reader.note_unstored)
 
     async def _store_recent_data(self, context: RequestContext, signals: set[str], arguments: object) -> RecentData:
-        if not context.may(Action.READ) or context.is_refresh:
+        if not context.may(Action.READ):
             return RecentData()
-        if context.is_live:
-            # Otherwise each request of a page causes inserts, which outdate what the others have cached.
-            signals -= self.steady_signals()
         parameters = arguments if isinstance(arguments, Parameters) else NoParameters()
         signals.update(parameters.more_signals)
-        recent_data = RecentData(self.track_query, context.reader.tenant, signals, context.is_live, parameters.latest)
+        recent_data = self.recent_data(context, signals, is_live=context.is_live)
         await recent_data.store(until=parameters.reads_until, trace_ids=parameters.only_traces)
         return recent_data

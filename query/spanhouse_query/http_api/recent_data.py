@@ -8,52 +8,39 @@ the oldest span in the WAL have started at 12:00:20:
     search until 12:00:00    spans before that   spans of the found traces    usually none
     services until 12:00:10  spans before that   spans before 12:01:00        an insert, because rollups have minutes
 
-Under a steady flow, the collector leaves out the second wait of the last request (`QueryActivity`).
+The reader learns what is still missing afterwards, and the response reports it.
 """
 
 from collections.abc import Awaitable, Callable, Collection, Iterable
-from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass
-from typing import Protocol
 
+from spanhouse_runtime.unstored_data import Need, Unstored
 
-class TrackQuery(Protocol):
-    """Stores recent data when it is entered, and yields False if the query needs none of it."""
+type StoreForQuery = Callable[[Need, float], Awaitable[Unstored]]
+"""Stores the data that a query needs, and waits at most some seconds for this."""
 
-    def __call__(
-        self,
-        signals: Collection[str],
-        trace_ids: Collection[bytes],
-        *,
-        tenant: str,
-        until: int | None,
-        range_end: int | None,
-        is_live: bool,
-    ) -> AbstractAsyncContextManager[bool]: ...
+_NOTHING = Need(signals=())
 
 
 @dataclass(slots=True)
 class RecentData:
-    """track_query: None if there is nothing to wait for, or nothing more."""
+    """store_for_query: None if there is nothing to wait for, or nothing more. seconds: the limit of a wait."""
 
-    track_query: TrackQuery | None = None
-    tenant: str = ""
-    signals: Collection[str] = ()
-    is_live: bool = False
-    range_end: int | None = None
+    store_for_query: StoreForQuery | None = None
+    need: Need = _NOTHING
+    seconds: float = 0.0
+    report: Callable[[Unstored], None] = lambda _: None
 
     async def store(self, *, until: int | None = None, trace_ids: Iterable[str] = ()) -> bool:
-        """Wait for the data before a time, or of some traces, or else for all. Return whether there was any."""
-        if self.track_query is None:
+        """Wait for the data before a time, or of some traces, or else for all. Return whether this stored any."""
+        if self.store_for_query is None or not self.need.signals:
             return False
-        ids = set(map(bytes.fromhex, trace_ids))
-        async with self.track_query(
-            self.signals, ids, tenant=self.tenant, until=until, range_end=self.range_end, is_live=self.is_live
-        ) as found:
-            # All waiting data is stored at once. Under a steady flow, each further wait would find more.
-            if found or (until is None and not ids):
-                self.track_query = None
-            return found
+        need = self.need._replace(until=until, trace_ids=set(map(bytes.fromhex, trace_ids)))
+        unstored = await self.store_for_query(need, self.seconds)
+        self.report(unstored)
+        if unstored.is_overdue or (until is None and not need.trace_ids):
+            self.store_for_query = None
+        return unstored.was_found and unstored.since is None
 
     async def read_traces[Result](
         self, search: Callable[[], Awaitable[Result]], list_ids: Callable[[Result], Collection[str]]

@@ -5,6 +5,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 
 from opentelemetry import trace
+from spanhouse_runtime.turns import Rank, working_for
 from spanhouse_runtime.units import MILLISECOND_NS
 from spanhouse_storage import QueryPool, Store
 
@@ -28,6 +29,7 @@ class TenantQueries:
     config: QueryConfig = field(default_factory=QueryConfig)
     cache: QueryCache = field(default_factory=QueryCache)
     pool: QueryPool | None = None
+    rank: Rank = Rank.QUERY
 
     @contextmanager
     def context(self, now: int, *, seconds: float | None = None) -> Iterator[RequestContext]:
@@ -42,5 +44,6 @@ class TenantQueries:
         """Create the context of a handler, and limit its computation. seconds: replaces `query_timeout`."""
         retention = self.config.retention
         reader = Reader(self.store, self.tenant, now_ns, retention=retention, pool=self.pool, cache=self.cache)
-        with limit_computation(self.tenant, seconds or self.store.queries.limits.seconds):
+        seconds = seconds or self.store.queries.limits.seconds
+        with working_for(self.tenant, self.rank), limit_computation(self.tenant, seconds):
             yield RequestContext(reader, self.config, admission)

@@ -52,6 +52,8 @@ class Source:
         if kept_from := meta.get("kept_from"):
             note = f"Raw data from before {instant(kept_from)} has expired."
             self.notes["expiry"] = max(note, self.notes.get("expiry", ""))  # each operation has its own time
+        if complete_until := meta.get("complete_until"):
+            self.notes["unstored"] = f"Data that has arrived since {instant(complete_until)} may not be stored yet."
         if damage := meta.get("damage"):
             self.notes["damage"] = damage["message"]
         for hint in meta.get("hints") or []:

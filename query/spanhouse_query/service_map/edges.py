@@ -5,13 +5,14 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
-from anyio import Semaphore, move_on_after, to_thread
+from anyio import move_on_after, to_thread
 from spanhouse_calls import EdgeTable, MatchedEdges, Matching
 from spanhouse_calls.addresses import ServiceAddress
 from spanhouse_calls.edges import LATENCIES
 from spanhouse_calls.environments import Environments
 from spanhouse_calls.reading import READ_SETTINGS
 from spanhouse_runtime.concurrently import run_both
+from spanhouse_runtime.turns import Turns
 from spanhouse_runtime.units import DAY_NS, HOUR_NS, MILLISECOND_NS, MINUTE_NS, SECOND_NS, round_up
 from spanhouse_storage import QueryTimeout, QueryTooLarge, Retention
 
@@ -37,7 +38,7 @@ _MAX_AHEAD = 2 * HOUR_NS
 # SDKs send spans every five seconds, and two seconds later they are stored.
 _MAX_SPAN_DELAY = 10 * SECOND_NS
 # Matching needs as much memory as a query, so only some requests with many calls do it at once.
-_MATCHING = Semaphore(2)
+_MATCHING = Turns(2)
 # The rest of `query_timeout` is for an answer without the last minutes.
 _MATCHING_SHARE_OF_TIMEOUT = 2 / 3
 _MIN_MATCHING_SECONDS = 2
@@ -248,6 +249,6 @@ def matching(
         traces=traces,
         parameters=parameters or {},
         ended=(now - _MAX_SPAN_DELAY, now + _MAX_SPAN_DELAY),
-        many=_MATCHING,
+        many=_MATCHING.take,
         environments=environments,
     )

@@ -11,6 +11,7 @@ from pydantic import BaseModel, Field
 from spanhouse_calls.qualified_names import is_qualified
 from spanhouse_runtime.type_aliases import literals
 from spanhouse_runtime.units import MILLISECOND_NS, MINUTE_NS, SECOND_NS
+from spanhouse_runtime.unstored_data import Unstored
 from spanhouse_storage import QueryPool, Retention, Store
 from spanhouse_storage.cluster.layout import MAX_REPLICA_DELAY
 from spanhouse_storage.engine.interface import Settings
@@ -54,6 +55,7 @@ _JSON_SETTINGS = {
 }
 _PARSED_JSON_GROWTH = 8
 _MAX_HINTS = 10
+_INCOMPLETE = "The answer is incomplete, because acknowledged data of this tenant still waits to be stored."
 SMALL_READ: Settings = {
     "max_threads": 1,
     "local_filesystem_read_method": "pread",
@@ -125,6 +127,16 @@ class Meta(BaseModel, coerce_numbers_to_str=True):
     freshness: str | None = Field(
         description="When the newest stored data arrived, in nanoseconds since 1970; null if nothing is stored."
     )
+    complete_until: str | None = Field(
+        None,
+        description="Set if acknowledged data is not stored yet: the answer has all that arrived before this time, in "
+        "nanoseconds since 1970.",
+    )
+    delay_ms: int | None = Field(
+        None,
+        description="Set by a query service without a collector: for how long collectors gather data before they "
+        "insert it. Their backlog, which it does not know, adds to this.",
+    )
     truncated: bool = Field(description="Whether a limit left out results. Further pages do not count as left out.")
     effective: RangeAnswer | None = Field(None, description="The time range that was read, if it was widened.")
     completeness: float | None = Field(
@@ -154,7 +166,7 @@ class Meta(BaseModel, coerce_numbers_to_str=True):
     )
     warnings: list[str] | None = Field(
         None,
-        description="Set if data has expired, or only coarser rollups remain: what this means, for people.",
+        description="Set if data has expired or is late, or only coarser rollups remain: what this means, for people.",
     )
     hints: list[FilterHint] | None = Field(
         None, description="Set if a filter has two readings, or finds nothing and names an attribute that no data has."
@@ -242,6 +254,8 @@ class Reader:
         self.hours_start = retention.kept_from("hours", now) // MILLISECOND_NS if retention else 0
         self.spans_start = self.complete_from("spans")
         self.warnings: list[str] = []
+        self.complete_until: int | None = None
+        self.delay_ms: int | None = None
         self._expired_before: int | None = None
         self.time_range = TimeRange(0, MAX_STORED_TIME)
         self.rows_read = 0
@@ -274,6 +288,17 @@ class Reader:
     def all_warnings(self) -> list[str]:
         """The warnings for responses without `Meta`, which has its own fields for inexact calls."""
         return [*self.warnings, *([self.inexact_calls.message] if self.inexact_calls else [])]
+
+    @property
+    def is_incomplete(self) -> bool:
+        """Whether the answer lacks acknowledged data because of a backlog."""
+        return _INCOMPLETE in self.warnings
+
+    @property
+    def freshness_headers(self) -> dict[str, str]:
+        """The fields `complete_until` and `delay_ms` of `Meta`, for responses without it."""
+        values = {"X-Spanhouse-Complete-Until": self.complete_until, "X-Spanhouse-Delay-Ms": self.delay_ms}
+        return {name: str(value) for name, value in values.items() if value is not None}
 
     @property
     def elapsed(self) -> float:
@@ -364,6 +389,13 @@ class Reader:
         self.warn(describe_expiry(kind, kept_from, is_by_size=kept_from == self._deleted_by_size(kind)))
         return kept_from
 
+    def note_unstored(self, unstored: Unstored) -> None:
+        """Let the response say so if it lacks acknowledged data."""
+        if unstored.since is not None:
+            self.complete_until = min(unstored.since, self.complete_until or unstored.since)
+        if unstored.is_overdue:
+            self.warn(_INCOMPLETE)
+
     def warn(self, text: str) -> None:
         """Remember a sentence for the warnings of the response. Each API has its own place for them."""
         if text not in self.warnings:
@@ -440,6 +472,8 @@ class Reader:
             rows_read=self.rows_read,
             elapsed_ms=round(self.elapsed * 1000, 3),
             freshness=str(newest * 1_000_000) if newest else None,
+            complete_until=str(self.complete_until) if self.complete_until else None,
+            delay_ms=self.delay_ms,
             truncated=truncated,
             tier=tiers[0] if tiers else None,
             tiers=list(tiers) or None,
@@ -454,7 +488,7 @@ class Reader:
     def _warn_of_widening(self, effective: TimeRange) -> None:
         """Say so if an answer is for a much longer range than requested, because the finer rollups have expired."""
         requested = self.time_range
-        if self.warnings or not self._retention:  # queries of metrics have said it already
+        if set(self.warnings) - {_INCOMPLETE} or not self._retention:  # queries of metrics have said it already
             return
         tier = finest_tier(requested.start, self._retention, self.now)
         is_much_longer = effective.end - effective.start > (requested.end - requested.start) * _NOTABLE_WIDENING

@@ -7,7 +7,7 @@ from typing import Any
 
 from spanhouse_runtime.units import DAY_NS
 
-from spanhouse_query.http_api.problems import invalid_parameter, not_found
+from spanhouse_query.http_api.problems import Problem, invalid_parameter, not_found
 from spanhouse_query.store_access.reader import SMALL_READ, Reader
 from spanhouse_query.store_access.time_range import MAX_INT64
 from spanhouse_query.traces.copies import SPANS, is_unexpired, read_copies
@@ -181,8 +181,16 @@ async def locate_trace(reader: Reader, trace_id: str, parameter: str = "trace_id
     damage = reader.find_damage()
     if not extents or (damage and not await _has_spans(reader, extents[0])):
         detail = f"there is no trace {trace_id}{'' if len(trace_id) == _ID_DIGITS else '…'}"
-        raise not_found(f"{detail}. {damage.message}" if damage else detail)
+        raise missing_trace(reader, f"{detail}. {damage.message}" if damage else detail)
     return extents[0]
+
+
+def missing_trace(reader: Reader, detail: str = "trace not found") -> Problem:
+    """Return the error for a trace that the store lacks: 404, or 503 if acknowledged data may still have it."""
+    if reader.complete_until is None:
+        return not_found(detail)
+    detail = "the trace is not stored, but it may be in acknowledged data that waits for its insert; try again"
+    return Problem(503, "not-stored-yet", "Not stored yet", detail)
 
 
 async def _has_spans(reader: Reader, extent: TraceExtent) -> bool:

@@ -173,7 +173,7 @@ async def search(context: RequestContext, parameters: ListParameters) -> TracesA
     return TracesAnswer(
         traces=traces,
         total=page.total,
-        total_exact=page.is_exact,
+        total_exact=page.is_exact and not context.reader.is_incomplete,
         cursor=write_cursor(time_range, positions[-1], parameters.digest) if has_more else None,
         hints=[*_pattern_hints(parameters.condition), *(hint.message for hint in meta.hints or [])],
         meta=meta,

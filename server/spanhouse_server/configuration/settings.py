@@ -240,7 +240,8 @@ class Settings:
     max_requests: int = INGEST.option(
         types.count(1, 1_000_000),
         1024,
-        "Limit of concurrent OTLP requests over gRPC and HTTP. Further requests are rejected as retryable.",
+        "Limit of concurrent OTLP requests over gRPC and HTTP. Further requests replace stalled uploads, or are "
+        "rejected as retryable.",
     )
     grpc_max_connection_age: float | None = INGEST.option(
         types.duration(1.0, 86_400.0, allow_forever=True),
@@ -333,8 +334,8 @@ class Settings:
         types.duration(0.01, 60.0),
         1.0,
         "Age at which a WAL segment with spans or logs is inserted into the store, unless another segment waits. "
-        "Determines how soon queries find them. With the embedded engine, older data is inserted when a query or a "
-        "rule reads it, and otherwise after 20 seconds, or sooner while a page is open.",
+        "Determines how soon separate query services find them; a query of the same process inserts them at once. "
+        "With the embedded engine, data that nothing reads waits 20 seconds, or less while a page is open.",
     )
     metrics_segment_age: float = INGEST.option(
         types.duration(0.01, 60.0),
@@ -458,7 +459,7 @@ class Settings:
         types.count(1, 256), 2, "Limit of CPU cores for a query.", default_text="2, or 1 with one core"
     )
     query_clients: int = QUERIES.option(
-        types.count(1, 64), 4, "Limit of concurrent queries. Further queries wait.", default_text=f"4{_OR_LESS}"
+        types.count(1, 64), 4, "Limit of concurrent queries. Tenants take turns at them.", default_text=f"4{_OR_LESS}"
     )
     mcp: str = QUERIES.option(
         types.choice("read", "off"),

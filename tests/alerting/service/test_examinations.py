@@ -142,7 +142,7 @@ async def test_background_work_waits_while_rules_are_evaluated(store, tmp_path, 
         await rules.give_way()
         events.append("background")
 
-    async def catch_up(*_):
+    async def catch_up(*_, tenant):
         background.append(asyncio.create_task(work()))
         await asyncio.sleep(0.01)
         events.append("rules")

@@ -24,9 +24,9 @@ from spanhouse_query.compat.jaeger.parameters import DEFAULT_TRACES, MAX_TRACES,
 from spanhouse_query.compat.jaeger.search import find_extents, find_summaries, locate_requested_traces
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import pad_trace_id
-from spanhouse_query.http_api.problems import invalid_parameter, not_found
+from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.store_access.time_range import MAX_INT64, TimeRange
-from spanhouse_query.traces.extent import NO_TRACES
+from spanhouse_query.traces.extent import NO_TRACES, missing_trace
 from spanhouse_query.traces.otlp import stream_protobuf
 from spanhouse_query.traces.otlp_protobuf import encode_protobuf
 
@@ -58,7 +58,7 @@ def parse_trace_request(request: Any) -> TraceParameters:
 async def _get_trace(context: RequestContext, parameters: TraceParameters) -> AsyncIterator[bytes]:
     traces = await locate_requested_traces(context, [parameters.trace_id])
     if not traces:
-        raise not_found("trace not found")
+        raise missing_trace(context.reader)
     encoder = choose_encoder(encode_protobuf, is_raw=parameters.raw)
     async for part in stream_protobuf(context, traces[0], part_bytes=_PART_BYTES, encoder=encoder):
         yield part

@@ -139,8 +139,8 @@ class QueryService:
         async def start(query: RequestContext, arguments: object) -> tuple[bytes | None, AsyncIterator[bytes]]:
             messages = method(query, arguments)
             first = await anext(messages, None)
-            if warnings := query.reader.all_warnings:
-                context.set_trailing_metadata([("warning", warning) for warning in warnings])
+            freshness = [(name.lower(), value) for name, value in query.reader.freshness_headers.items()]
+            context.set_trailing_metadata([*freshness, *(("warning", text) for text in query.reader.all_warnings)])
             return first, messages
 
         call = Call(_origin(self._operations.access.config, context), "POST", f"/{SERVICE}/{name}")

@@ -21,10 +21,10 @@ from spanhouse_query.compat.jaeger.search import find_extents, locate_requested_
 from spanhouse_query.compat.jaeger.traces import traces_json
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import NoParameters
-from spanhouse_query.http_api.problems import invalid_parameter, not_found
+from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.http_api.streaming import stream_response
 from spanhouse_query.store_access.time_range import TimeRange
-from spanhouse_query.traces.extent import TraceExtent
+from spanhouse_query.traces.extent import TraceExtent, missing_trace
 
 
 async def jaeger_services(context: RequestContext, _: NoParameters) -> JaegerNames:
@@ -51,7 +51,7 @@ async def jaeger_dependencies(context: RequestContext, parameters: DependenciesP
 async def jaeger_trace(context: RequestContext, parameters: TraceParameters) -> Response:
     traces = await locate_requested_traces(context, [parameters.trace_id])
     if not traces:
-        raise not_found("trace not found")
+        raise missing_trace(context.reader)
     return await _traces(context, traces, is_raw=parameters.raw)
 
 

@@ -32,7 +32,7 @@ from spanhouse_query.http_api.parameters import NoParameters
 from spanhouse_query.http_api.problems import not_found
 from spanhouse_query.http_api.streaming import stream_response, wrap_in_object
 from spanhouse_query.store_access.time_range import TimeRange
-from spanhouse_query.traces.extent import NO_TRACES, TraceExtent
+from spanhouse_query.traces.extent import NO_TRACES, TraceExtent, missing_trace
 from spanhouse_query.traces.otlp import stream_json
 from spanhouse_query.traces.otlp_json import encode_json
 
@@ -57,7 +57,10 @@ async def jaeger_get_capabilities(context: RequestContext, _: NoParameters) -> G
 
 
 async def jaeger_get_trace(context: RequestContext, parameters: GetTraceParameters) -> Response:
-    return await _traces(context, await locate_requested_traces(context, [parameters.trace_id]), is_raw=parameters.raw)
+    traces = await locate_requested_traces(context, [parameters.trace_id])
+    if not traces:
+        raise missing_trace(context.reader, "No traces found")
+    return await _traces(context, traces, is_raw=parameters.raw)
 
 
 async def jaeger_find_traces(context: RequestContext, parameters: FindTracesParameters) -> Response:
@@ -73,7 +76,7 @@ async def jaeger_find_trace_summaries(
 async def _traces(context: RequestContext, traces: Sequence[TraceExtent], *, is_raw: bool) -> Response:
     """Return the spans of all traces in one list, as OTLP does not separate traces. Raises Problem (404) for none."""
     if not traces:
-        raise not_found("No traces found")
+        raise missing_trace(context.reader) if context.reader.is_incomplete else not_found("No traces found")
     document = stream_json(context, sum(traces, NO_TRACES), encoder=choose_encoder(encode_json, is_raw=is_raw))
     return await stream_response(wrap_in_object("result", document))
 

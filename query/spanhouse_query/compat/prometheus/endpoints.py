@@ -17,6 +17,7 @@ from spanhouse_query.http_api.parameters import NoParameters
 from spanhouse_query.metrics.promql import BadExpression, QueryError
 from spanhouse_query.metrics.series.annotations import collect_annotations
 from spanhouse_query.metrics.series.relabel import DuplicateLabels
+from spanhouse_query.store_access.time_range import format_instant
 
 _INVALID_REGEX = "CANNOT_COMPILE_REGEXP"
 """ClickHouse's name of the error."""
@@ -68,6 +69,8 @@ def _endpoint(method_and_path: str, handler: Callable[..., Awaitable[Any]], summ
         if damage := context.reader.find_damage():
             annotations.warnings[damage.message] = None
         annotations.warnings.update(dict.fromkeys(context.reader.all_warnings))
+        if context.admission is None and (until := context.reader.complete_until):  # an event has no headers
+            annotations.infos[f"complete for the data that arrived before {format_instant(until)}"] = None
         if tiers := context.reader.tiers_read:
             annotations.infos[f"read from tiers instead of points: {', '.join(tiers)}"] = None
         if error := context.reader.estimate_error:

@@ -14,6 +14,7 @@ from functools import partial
 
 from pydantic import Field, field_validator
 from spanhouse_access.roles import Action
+from spanhouse_runtime.turns import Rank, Turns
 from spanhouse_runtime.units import MILLISECOND_NS, SECOND_NS
 from spanhouse_storage import QueryCancelled, StoreError
 from starlette.responses import Response
@@ -33,7 +34,6 @@ from spanhouse_query.http_api.event_stream import (
 from spanhouse_query.http_api.operations import Operations
 from spanhouse_query.http_api.parameters import Duration
 from spanhouse_query.http_api.problems import Problem, invalid_parameter, problem_from_error, query_too_large
-from spanhouse_query.http_api.recent_data import RecentData
 from spanhouse_query.http_api.shared_work import SharedWork
 from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_query.metrics.promql import QueryError
@@ -105,11 +105,16 @@ class Feed:
 
 @dataclass(frozen=True, slots=True)
 class Subscriptions:
-    """on_store_error: gets the problem type of each evaluation whose store query has failed."""
+    """on_store_error: gets the problem type of each evaluation whose store query has failed.
+
+    evaluations: a slot for each client of the store. More would be no faster, and their threads would compete with
+    requests for the interpreter's lock.
+    """
 
     operations: Operations
     stops_within: StopsWithin
     on_store_error: Callable[[str], None]
+    evaluations: Turns
     _feeds: defaultdict[str, SharedWork[Feed]] = field(default_factory=lambda: defaultdict(SharedWork))
 
     async def metrics_stream(self, context: RequestContext, parameters: SubscriptionParameters) -> Response:
@@ -153,15 +158,16 @@ class Subscriptions:
     async def _evaluate(self, tenant: str, query: str) -> Response:
         """Run an instant query with the limits of a request. Raises Problem for an error in the query."""
         operations, parameters = self.operations, QueryParameters.model_validate({"query": query})
-        queries = TenantQueries(operations.store, tenant, operations.settings, operations.cache)
-        with queries.context(operations.clock() // MILLISECOND_NS) as context:
-            # As for a page that refreshes itself, a steady flow keeps its large inserts.
-            signals = set(INSTANT_QUERY.signals) - operations.steady_signals()
-            await RecentData(operations.track_query, tenant, signals, is_live=True).store()
-            try:
-                response = await INSTANT_QUERY.bound_handler(context, parameters)
-            except QueryError as error:
-                raise invalid_parameter("query", str(error)) from None
+        queries = TenantQueries(operations.store, tenant, operations.settings, operations.cache, rank=Rank.SUBSCRIPTION)
+        # The time limit begins with the turn, so a subscription that falls behind skips evaluations and does not fail.
+        async with self.evaluations.take(tenant), operations.turns.take(tenant, Rank.SUBSCRIPTION):
+            with queries.context(operations.clock() // MILLISECOND_NS) as context:
+                # As for a page that refreshes itself, a steady flow keeps its large inserts.
+                await operations.recent_data(context, INSTANT_QUERY.signals, is_live=True).store()
+                try:
+                    response = await INSTANT_QUERY.bound_handler(context, parameters)
+                except QueryError as error:
+                    raise invalid_parameter("query", str(error)) from None
         assert isinstance(response, Response)  # noqa: S101 - the handlers of Prometheus' API encode their answers
         return response
 

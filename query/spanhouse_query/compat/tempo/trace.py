@@ -11,9 +11,8 @@ from starlette.responses import Response
 from spanhouse_query.compat.tempo.parameters import TraceParameters
 from spanhouse_query.filters.literals import KINDS, STATUSES
 from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.problems import not_found
 from spanhouse_query.http_api.streaming import stream_response, wrap_in_object
-from spanhouse_query.traces.extent import TraceExtent, locate_traces
+from spanhouse_query.traces.extent import TraceExtent, locate_traces, missing_trace
 from spanhouse_query.traces.otlp import stream_json, stream_json_array, stream_protobuf
 from spanhouse_query.traces.otlp_json import encode_json
 from spanhouse_query.traces.resources import ResourceGroup
@@ -43,7 +42,7 @@ async def _extent(context: RequestContext, parameters: TraceParameters) -> tuple
     media_type = negotiate_media_type(context.accept)
     trace_extents = await locate_traces(context.reader, [parameters.trace_id])
     if not trace_extents:
-        raise not_found("trace not found")
+        raise missing_trace(context.reader)
     return trace_extents[0], media_type
 
 

@@ -5,6 +5,7 @@ from its next read, and the caller returns when the function has ended. (anyio's
 own for each call. If that task is cancelled, the thread may wait forever.)
 """
 
+import math
 from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
 from dataclasses import dataclass
@@ -13,10 +14,12 @@ from typing import Any
 import anyio
 from anyio import CapacityLimiter, from_thread, to_thread
 from anyio.streams.memory import MemoryObjectReceiveStream, MemoryObjectSendStream
+from spanhouse_runtime.turns import Turns
 
 from spanhouse_query.store_access import compute_budget
 
-_THREADS = CapacityLimiter(16)
+_TURNS = Turns(16, spare=16)
+_THREADS = CapacityLimiter(math.inf)
 """Separate from the threads that the function waits for. `compute_budget` limits how many of them compute at once."""
 
 
@@ -81,7 +84,8 @@ async def run_in_worker[T](function: Callable[[EventLoopCaller], T]) -> T:
 
 async def _run_thread(work: Callable[[], None], send: MemoryObjectSendStream[_Call]) -> None:
     with send:  # closes the stream also if the task is cancelled before the thread starts
-        await to_thread.run_sync(work, limiter=_THREADS)
+        async with _TURNS.take():
+            await to_thread.run_sync(work, limiter=_THREADS)
 
 
 async def _await_call(call: _Call) -> None:

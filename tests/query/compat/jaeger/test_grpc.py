@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from contextlib import asynccontextmanager, nullcontext
+from contextlib import asynccontextmanager
 
 import grpc
 import pytest
@@ -19,6 +19,7 @@ from spanhouse_query import QueryConfig, QueryMetrics
 from spanhouse_query.compat.jaeger.grpc_server import JaegerGrpc
 from spanhouse_query.compat.jaeger.messages import SERVICE, message_type
 from spanhouse_query.http_api.operations import Operations
+from spanhouse_runtime.unstored_data import Unstored
 
 from tests.query.compat.traces import NOW, START, TRACE_ID, shop_trace
 from tests.support.clock import current_time
@@ -90,11 +91,11 @@ def search_request(**conditions):
 async def test_request_for_a_trace_waits_only_for_its_spans(shop):
     waits = []
 
-    def track_query(_signals, trace_ids, **_):
-        waits.append(list(trace_ids))
-        return nullcontext(True)
+    async def store_for_query(need, _seconds):
+        waits.append(list(need.trace_ids))
+        return Unstored()
 
-    async with connect(shop, track_query=track_query) as channel:
+    async with connect(shop, store_for_query=store_for_query) as channel:
         await stream(channel, "GetTrace", message_type("GetTraceRequest")(trace_id="05" * 16))
         await stream(channel, "FindTraces", search_request(service_name="web"))
 
