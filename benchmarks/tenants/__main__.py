@@ -103,11 +103,12 @@ def measure(load: str, seconds: float) -> dict[str, Any]:
     with data_directory() as directory, run_spanhouse(f"--alerting-file={_write_rules(directory)}") as server:
         quiet, run_load = Client(server, "quiet"), LOADS[load](Client(server, "busy"))
         quiet.write_series(10)
-        wait_for(lambda: _read_group(quiet)["rules"][0]["health"] == "ok", "the rule", process=server.process)
+        wait_for(
+            lambda: _read_group(quiet)["rules"][0]["health"] == "ok", "the rule", interval=0.2, process=server.process
+        )
         Observations(quiet).collect(_WARM_UP_SECONDS)
         before = Observations(quiet).collect(_USUAL_SECONDS)
         memory, stopping = Sampler(lambda: _watch_memory(server), 0.1), Event()
-        memory.start()
         with ThreadPoolExecutor(1) as thread:
             running = thread.submit(run_load, stopping)
             try:

@@ -23,7 +23,7 @@ ENGINES = ["embedded", pytest.param("server", marks=pytest.mark.slow)]
 pytestmark = [pytest.mark.slow, pytest.mark.parametrize("store_config", ENGINES, indirect=True)]
 
 EVENTS = {
-    "/api/v1/services": ["traces"],
+    "/api/v1/services": ["traces", "traces"],  # the second time for the rest of its last minute
     "/api/v1/traces": ["traces"],
     "/api/services": ["traces"],
     "/api/v1/logs": ["logs"],
