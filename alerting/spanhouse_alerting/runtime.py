@@ -108,7 +108,7 @@ class Runtime:
 
     def rule_queries(self, tenant: str) -> TenantQueries:
         """Return the queries for holders of `query_slots`. On a server, each holder has a database client."""
-        return TenantQueries(self.store, tenant, self.options.query, self.cache, self._rule_pool, Rank.RULE)
+        return TenantQueries(self.store, tenant, self.options.query, self.cache, self._rule_pool, rank=Rank.RULE)
 
     def stored_receivers(self, tenant: str) -> dict[str, StoredReceiver]:
         """Return the receivers from the API, in the order of their names."""

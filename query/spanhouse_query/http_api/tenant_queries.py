@@ -29,6 +29,7 @@ class TenantQueries:
     config: QueryConfig = field(default_factory=QueryConfig)
     cache: QueryCache = field(default_factory=QueryCache)
     pool: QueryPool | None = None
+    environment: str | None = None
     rank: Rank = Rank.QUERY
 
     @contextmanager
@@ -46,4 +47,4 @@ class TenantQueries:
         reader = Reader(self.store, self.tenant, now_ns, retention=retention, pool=self.pool, cache=self.cache)
         seconds = seconds or self.store.queries.limits.seconds
         with working_for(self.tenant, self.rank), limit_computation(self.tenant, seconds):
-            yield RequestContext(reader, self.config, admission)
+            yield RequestContext(reader.in_environment(self.environment), self.config, admission)

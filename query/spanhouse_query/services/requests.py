@@ -57,12 +57,13 @@ class RequestView(RequestDefinition):
         # This binds all values that the SQL for spans needs too.
         self._rollup_sql = self._build_rollup_sql()
         self._key = hashlib.sha256(
-            repr((self._rollup_sql, self._parameters, roles.has_corrections)).encode()
+            repr((self._rollup_sql, self._parameters, roles.corrected_operations)).encode()
         ).hexdigest()
 
     @classmethod
     async def read(cls, context: RequestContext, time_range: TimeRange, **options: Any) -> RequestView:
-        return cls(await read_roles(context.reader, time_range, may_be_old=context.is_repeated), **options)
+        roles = await read_roles(context.reader, time_range, may_be_old=context.is_repeated)
+        return cls(roles, environment=context.reader.environment, **options)
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, RequestView) and self._key == other._key
@@ -88,8 +89,8 @@ class RequestView(RequestDefinition):
         `entry` then says whether a row has requests, `request` has their name, and `errors` has all that failed.
         `timed_spans` and `timed_requests` are the numbers of durations.
         """
-        if self.roles.has_corrections:
-            red = red.with_corrections_applied()
+        if operations := self.roles.corrected_operations:
+            red = red.with_corrections_applied(operations)
         return replace(red, sql=self._rollup_sql.replace("%s", red.sql), parameters=red.parameters | self._parameters)
 
     def of_spans(self, where: SpanFilter, *, only_requests: bool = False) -> SpanFilter:
@@ -132,6 +133,7 @@ class RequestView(RequestDefinition):
 
 
 async def select_requests(reader: Reader, tier: Tier, time_range: TimeRange) -> RedSource:
-    """Return the rows of one rollup that have requests, for all services and environments."""
-    red = RequestView(await read_roles(reader, time_range)).of_rollups(build_red_source([TierRange(tier, time_range)]))
+    """Return the rows of one rollup that have requests, for all services."""
+    view = RequestView(await read_roles(reader, time_range), environment=reader.environment)
+    red = view.of_rollups(build_red_source([TierRange(tier, time_range)]))
     return replace(red, sql=f"SELECT * FROM ({red.sql}\n    ) WHERE entry")

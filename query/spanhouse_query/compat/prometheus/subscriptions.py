@@ -125,9 +125,9 @@ class Subscriptions:
 
     async def _events(self, tenant: str, parameters: SubscriptionParameters) -> AsyncGenerator[bytes]:
         """Generate an empty chunk when the query has a result, and then its events. Raises Problem before that."""
-        evaluate = partial(self._evaluate_and_count, tenant, parameters.query)
+        evaluate = partial(self._evaluate_and_count, tenant, parameters)
         start_feed = partial(Feed, evaluate, parameters.interval / SECOND_NS, self.stops_within)
-        feeds, key = self._feeds[tenant], (parameters.query, parameters.interval)
+        feeds, key = self._feeds[tenant], (parameters.query, parameters.environment, parameters.interval)
         if key not in feeds.keys and len(feeds.keys) >= _MAX_FEEDS:
             raise query_too_large(f"the tenant has {_MAX_FEEDS} different subscriptions; end or combine some of them")
         with feeds.join(key, start_feed) as feed:
@@ -147,17 +147,18 @@ class Subscriptions:
                 if time.monotonic() >= end:
                     return
 
-    async def _evaluate_and_count(self, tenant: str, query: str) -> Response:
+    async def _evaluate_and_count(self, tenant: str, subscription: SubscriptionParameters) -> Response:
         try:
-            return await self._evaluate(tenant, query)
+            return await self._evaluate(tenant, subscription)
         except StoreError as error:
             problem = problem_from_error(error, INSTANT_QUERY.hint)
             self.on_store_error(problem.kind)
             raise problem from None
 
-    async def _evaluate(self, tenant: str, query: str) -> Response:
+    async def _evaluate(self, tenant: str, subscription: SubscriptionParameters) -> Response:
         """Run an instant query with the limits of a request. Raises Problem for an error in the query."""
-        operations, parameters = self.operations, QueryParameters.model_validate({"query": query})
+        operations, parameters = self.operations, QueryParameters.model_validate({"query": subscription.query})
+        parameters = parameters.select_environment(subscription.environment)
         queries = TenantQueries(operations.store, tenant, operations.settings, operations.cache, rank=Rank.SUBSCRIPTION)
         # The time limit begins with the turn, so a subscription that falls behind skips evaluations and does not fail.
         async with self.evaluations.take(tenant), operations.turns.take(tenant, Rank.SUBSCRIPTION):
