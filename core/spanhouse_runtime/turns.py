@@ -6,7 +6,8 @@ Work that can wait takes `Turns`. With four slots, of which `shop` holds all, le
 
 The first free slot goes to `blog`, because it holds the fewest. Among equals, the tenant whose last turn is the oldest
 comes first. The next slots go to the rule, the query and the subscription of `shop`, by their rank. When `blog` has
-finished, one slot stays free for a moment, because its request usually needs another one soon.
+finished, one slot stays free for a moment, because its request usually needs another one soon. Subscriptions
+can skip evaluations, so they leave even more: while `blog` is active, they get a quarter of the slots.
 
 Work that is refused instead, such as a request with spans, asks `has_room`.
 """
@@ -22,6 +23,7 @@ from dataclasses import dataclass
 from enum import IntEnum
 
 _KEEP_FREE_SECONDS = 1.0
+_SUBSCRIPTION_DIVISOR = 4
 _RESERVE_DIVISOR = 16
 
 
@@ -69,7 +71,7 @@ class Turns:
         self._clock = clock
         self._held: Counter[str] = Counter()
         self._waiting: dict[str, list[Turn]] = {}
-        self._last_use: dict[str, float] = {}
+        self._last_use: dict[str, float] = {}  # of the active tenants, which hold, wait, or have just finished
 
     @property
     def busy(self) -> int:
@@ -89,7 +91,7 @@ class Turns:
             yield
         finally:
             self.end(turn)
-            if len(self._last_use) > 1 and turn.tenant not in self._held:  # a slot may be kept free now
+            if len(self._last_use) > 1 and turn.tenant not in self._held:  # slots may be kept free now
                 asyncio.get_running_loop().call_later(_KEEP_FREE_SECONDS, self._assign)
 
     def ask(self, on_begin: Callable[[Turn], object], tenant: str | None = None, rank: Rank | None = None) -> Turn:
@@ -111,26 +113,28 @@ class Turns:
         self._assign()
 
     def _assign(self) -> None:
-        while self._waiting:
-            tenant = min(self._waiting, key=lambda name: (self._held[name], self._last_use[name]))
-            if self.busy >= self._limit_for(tenant):
-                return
-            turn = self._waiting[tenant][0]
+        for tenant in self._idle_tenants:
+            if self._clock() - self._last_use[tenant] >= _KEEP_FREE_SECONDS:
+                del self._last_use[tenant]
+        while ready_turns := [turns[0] for turns in self._waiting.values() if self._may_begin(turns[0])]:
+            turn = min(ready_turns, key=lambda turn: (self._held[turn.tenant], self._last_use[turn.tenant]))
             self._dequeue(turn)
-            self._held[tenant] += 1
-            self._last_use[tenant] = self._clock()
+            self._held[turn.tenant] += 1
+            self._last_use[turn.tenant] = self._clock()
             turn.has_begun = True
             turn.on_begin(turn)
 
-    def _limit_for(self, tenant: str) -> int:
-        """Return how many slots may be busy once a tenant has got another one. Forget those that have left."""
-        idle_tenants = self._last_use.keys() - self._held.keys() - self._waiting.keys()
-        gone_tenants = {name for name in idle_tenants if self._clock() - self._last_use[name] >= _KEEP_FREE_SECONDS}
-        for name in gone_tenants:
-            del self._last_use[name]
-        if tenant not in self._held:
-            return self._slots + self._spare
-        return self._slots - 1 if idle_tenants > gone_tenants else self._slots
+    @property
+    def _idle_tenants(self) -> set[str]:
+        return self._last_use.keys() - self._held.keys() - self._waiting.keys()
+
+    def _may_begin(self, turn: Turn) -> bool:
+        held, free = self._held[turn.tenant], self._slots - self._held.total()
+        if not held:
+            return free + self._spare > 0
+        if turn.rank is Rank.SUBSCRIPTION and len(self._last_use) > 1 and held >= self._slots // _SUBSCRIPTION_DIVISOR:
+            return False
+        return free > (1 if self._idle_tenants else 0)
 
     def _dequeue(self, turn: Turn) -> None:
         self._waiting[turn.tenant].remove(turn)

@@ -77,6 +77,18 @@ def test_slot_stays_free_for_a_moment_after_another_tenant_has_used_it():
     assert resource.begun[4:] == ["a3", "a4"]
 
 
+def test_subscriptions_get_all_slots_only_while_no_other_tenant_is_active():
+    resource = Resource(4)
+    resource.ask("a1 a2 a3 a4 a5 a6 a7 a8 a9", Rank.SUBSCRIPTION)
+    assert resource.turns.busy == 4
+    resource.ask("b1")
+    resource.end("a1 a2 a3 a4 b1")
+    assert resource.begun[4:] == ["b1", "a5"]
+    resource.clock.now += 1
+    resource.end("a5")
+    assert resource.turns.busy == 4
+
+
 def test_spare_slots_are_only_for_tenants_that_hold_none():
     resource = Resource(2, spare=2)
     resource.ask("a1 a2 a3 b1 b2 c1 d1")
