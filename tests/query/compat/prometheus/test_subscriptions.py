@@ -73,7 +73,7 @@ class Evaluations:
 
     def __init__(self, monkeypatch):
         self.outcomes, self.running, self.failures = asyncio.Queue(), [], []
-        self._subscriptions = Subscriptions(None, runs_on, self.failures.append)
+        self._subscriptions = Subscriptions(None, runs_on, self.failures.append, None)
         monkeypatch.setattr(Subscriptions, "_evaluate", self._evaluate)
 
     async def _evaluate(self, tenant, query):
