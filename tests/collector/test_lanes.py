@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 from spanhouse_collector.errors import RetryableError
+from spanhouse_collector.write_ahead_log import writer
 from spanhouse_collector.write_ahead_log.segment import OpenSegment
 from spanhouse_storage.ingest.frame import read_segment
 
@@ -42,6 +43,15 @@ async def test_small_tenants_share_a_segment(tmp_path):
     for tenant in "abc":
         await send(log, tenant)
     assert await export_all(log) == ["a+b+c"]
+
+
+@pytest.mark.parametrize(("tenants", "segments"), [("aaaa", ["a+a+a+a"]), ("baaa", ["b+a", "a+a"])])
+async def test_segment_has_few_items_only_while_several_tenants_send(tmp_path, monkeypatch, tenants, segments):
+    monkeypatch.setattr(writer, "_MAX_SHARED_ITEMS", 2)
+    log = await open_log(tmp_path)
+    for tenant in tenants:
+        await send(log, tenant)
+    assert await export_all(log) == segments
 
 
 async def test_floods_take_turns_with_each_other_and_with_small_tenants(tmp_path):

@@ -2,12 +2,15 @@
 
 import asyncio
 import logging
+import math
+import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
 from anyio import to_thread
+from spanhouse_runtime.tenant import OWN_TENANT
 from spanhouse_storage.ingest.frame import Frame
 
 from spanhouse_collector.config import CollectorConfig
@@ -23,6 +26,8 @@ from spanhouse_collector.write_ahead_log.segment import Segment
 from spanhouse_collector.write_ahead_log.writer import PendingFrame, SegmentWriter
 
 logger = logging.getLogger(__name__)
+
+_SHARED_SECONDS = 60.0  # after a request of another tenant
 
 
 class WriteAheadLog:
@@ -53,6 +58,8 @@ class WriteAheadLog:
         self._segment_age = segment_age
         self._writers: dict[int, SegmentWriter] = {}  # by lane; empty unless the WAL is open
         self._last_writer: SegmentWriter | None = None
+        self._last_tenant: str | None = None
+        self._shared_until = -math.inf
         self.queue = SegmentQueue()
         self.exports = ExportActivity()
         self.contents = Contents(config.segment_bytes)
@@ -91,6 +98,10 @@ class WriteAheadLog:
         self._capacity.add_write(tenant, content.size, write)
         writer.append(PendingFrame(header, body, items, key, write, partial(self.contents.add, lane, tenant, content)))
         self._last_writer = writer
+        if tenant not in (self._last_tenant, OWN_TENANT):
+            if self._last_tenant is not None:
+                self._shared_until = time.monotonic() + _SHARED_SECONDS
+            self._last_tenant = tenant
         return write
 
     @property
@@ -171,6 +182,7 @@ class WriteAheadLog:
             self._config,
             segment_age=self._segment_age,
             is_exporter_busy=partial(self.queue.has_next, lane),
+            is_shared=lambda: time.monotonic() < self._shared_until,
             on_sealed=partial(self._put_sealed, lane),
             on_written=self._on_written,
             metrics=self._metrics,

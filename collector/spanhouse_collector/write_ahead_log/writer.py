@@ -21,6 +21,8 @@ logger = logging.getLogger(__name__)
 # limit is there because ClickHouse needs memory in proportion to their size.
 _GROWTH = 2
 _MAX_GROWN_BYTES = 64 << 20
+# An insert cannot be interrupted, and its time depends on its items. So many take about half a second.
+_MAX_SHARED_ITEMS = 200_000
 _QUEUE_CHECK_SECONDS = 0.05
 _AGE_CHECK_SECONDS = 1.0  # `segment_age` can fall without notice
 
@@ -49,7 +51,8 @@ class SegmentWriter:
     """Writes requests to the current WAL file ("segment") in a thread of its own.
 
     A segment is closed at `segment_bytes` or after `segment_age()` seconds. While the exporter is busy with others
-    (`is_exporter_busy`) it grows beyond that, because it would only wait, and larger inserts cost less.
+    (`is_exporter_busy`) it grows beyond that, because it would only wait, and larger inserts cost less. While several
+    tenants send (`is_shared`), its items are limited too, because all others wait for its insert.
 
     on_written: function that gets the keys of requests once they are on disk, in the writer's thread, before their
     futures are done. on_sealed: function that gets closed segments, on the event loop. error: why the last write
@@ -63,6 +66,7 @@ class SegmentWriter:
         *,
         segment_age: Callable[[], float],
         is_exporter_busy: Callable[[], bool],
+        is_shared: Callable[[], bool],
         on_sealed: Callable[[Segment], None],
         on_written: Callable[[Sequence[bytes]], None],
         metrics: SignalMetrics,
@@ -71,6 +75,7 @@ class SegmentWriter:
         self._segment_bytes = config.segment_bytes
         self._segment_age = segment_age
         self._is_exporter_busy = is_exporter_busy
+        self._is_shared = is_shared
         self._on_sealed = on_sealed
         self._on_written = on_written
         self._metrics = metrics
@@ -180,6 +185,8 @@ class SegmentWriter:
         return segment.creation_time + (0.0 if is_requested else self._segment_age())
 
     def _is_seal_due(self, segment: OpenSegment) -> bool:
+        if segment.items >= _MAX_SHARED_ITEMS and self._is_shared():
+            return True
         if self._is_exporter_busy():
             return segment.size >= max_busy_size(self._segment_bytes)
         is_old = time.monotonic() >= self._due_time(segment)
