@@ -76,12 +76,12 @@ class Evaluations:
         self._subscriptions = Subscriptions(None, runs_on, self.failures.append, None)
         monkeypatch.setattr(Subscriptions, "_evaluate", self._evaluate)
 
-    async def _evaluate(self, tenant, query):
-        self.running.append((tenant, query))
+    async def _evaluate(self, tenant, subscription):
+        self.running.append((tenant, subscription.query))
         try:
             outcome = await self.outcomes.get()
         finally:
-            self.running.remove((tenant, query))
+            self.running.remove((tenant, subscription.query))
         self.outcomes.task_done()
         if isinstance(outcome, Exception):
             raise outcome
