@@ -31,4 +31,6 @@ def test_counts_of_all_tenants_are_exact_after_a_kill_with_a_backlog(tmp_path):
     with running_server("up", tmp_path / "data", *FLAGS) as server:
         for tenant, count in {"quiet": ROUNDS, "first": ROUNDS * SPANS, "second": ROUNDS * SPANS}.items():
             assert count_traces(server, tenant) == count
-            assert [service["requests"] for service in server.get_json("/api/v1/services", tenant)["services"]] == [count]
+            assert [service["requests"] for service in server.get_json("/api/v1/services", tenant)["services"]] == [
+                count
+            ]
