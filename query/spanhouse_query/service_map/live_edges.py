@@ -128,7 +128,7 @@ async def _match_new_segments(
     if one_in > 1:
         reader = await reader.with_link_keys(matching.max_link_keys)
     limit = min(2 * _MAX_SPANS if matching.announced > SMALL or one_in > 1 else SMALL, matching.max_spans)
-    async with matching.many if matching.announced > SMALL else nullcontext():
+    async with matching.many() if matching.announced > SMALL else nullcontext():
         if old.segments or one_in > 1:
             expected = {segment: size.spans for segment, size in segments.items() if segment not in old.segments}
             new = await reader.segment_spans(expected, limit + 1) if expected else SegmentSpans()

@@ -2,7 +2,7 @@
 
 import re
 
-from anyio import CapacityLimiter, to_thread
+from anyio import to_thread
 from pydantic import Field
 from spanhouse_access.roles import Action
 from spanhouse_collector.errors import PayloadTooLarge, RequestError
@@ -13,6 +13,7 @@ from spanhouse_query.http_api.parameters import Parameters
 from spanhouse_query.http_api.problems import body_too_large, invalid_body
 from spanhouse_query.traces.extent import MAX_SPANS
 from spanhouse_query.traces.files.answer import TraceFileAnswer, describe_file
+from spanhouse_runtime.turns import Turns
 from starlette.responses import Response
 
 
@@ -25,10 +26,11 @@ class TraceFiles:
     """Reads one file at a time, because a file needs many times its size in memory."""
 
     def __init__(self) -> None:
-        self._limiter = CapacityLimiter(1)
+        self._turns = Turns(1)
 
     async def view_trace_file(self, context: RequestContext, parameters: TraceFileParameters) -> Response:
-        return await to_thread.run_sync(_respond, parameters, limiter=self._limiter)
+        async with self._turns.take():
+            return await to_thread.run_sync(_respond, parameters)
 
 
 def _respond(parameters: TraceFileParameters) -> Response:
@@ -52,5 +54,6 @@ ENDPOINTS = [
         response_model=TraceFileAnswer,
         error_statuses=(403, 404, 413),
         is_query=False,
+        signals=(),
     ),
 ]

@@ -20,7 +20,7 @@ async def test_clients_of_the_store_go_to_tenants_in_turn_and_within_a_tenant_by
         async with asyncio.TaskGroup() as tasks, pool._turns.take("a"):
             for claim in claims:
                 tasks.create_task(query(pool, *claim))
-            while pool.waiting < len(claims):  # noqa: ASYNC110 - the pool has no event for this
+            while pool.waiting < len(claims):
                 await asyncio.sleep(0)
 
     assert order == claims[::-1]
