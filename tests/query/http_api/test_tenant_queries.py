@@ -7,16 +7,16 @@ from spanhouse_runtime.turns import Rank
 
 
 @pytest.mark.anyio
-async def test_clients_of_the_store_go_to_tenants_in_turn_and_within_a_tenant_by_rank(shared_store):
-    order = []
+async def test_clients_of_the_store_go_to_tenants_in_turn_and_within_a_tenant_by_rank(service):
+    store, order = service.store, []
     claims = [("a", Rank.SUBSCRIPTION), ("a", Rank.QUERY), ("a", Rank.RULE), ("b", Rank.SUBSCRIPTION)]
 
     async def query(pool, tenant, rank):
-        with TenantQueries(shared_store, tenant, pool=pool, rank=rank).context(0) as context:
+        with TenantQueries(store, tenant, pool=pool, rank=rank).context(0) as context:
             await context.reader.rows("SELECT 1")
             order.append((tenant, rank))
 
-    with closing(shared_store.open_pool(1, shared_store.queries.limits)) as pool:
+    with closing(store.open_pool(1, store.queries.limits)) as pool:
         async with asyncio.TaskGroup() as tasks, pool._turns.take("a"):
             for claim in claims:
                 tasks.create_task(query(pool, *claim))
