@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 
 from spanhouse_query.interface.tenant_data import QueryCache, QueryConfig, TenantQueries
 from spanhouse_runtime.priority import Priority
-from spanhouse_runtime.turns import Rank
+from spanhouse_runtime.turns import Rank, Turns
 from spanhouse_runtime.units import unix_milliseconds
 from spanhouse_storage import QueryPool, Store
 from spanhouse_storage.tenant import DEFAULT_TENANT, OWN_TENANT
@@ -70,8 +70,8 @@ class Runtime:
     metrics: AlertingMetrics
     is_store_failing: Callable[[], bool]
     cache: QueryCache = field(default_factory=QueryCache)
-    query_slots: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(_EVALUATING_TENANTS))
-    graph_slots: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(_EVALUATING_TENANTS))
+    query_slots: Turns = field(default_factory=lambda: Turns(_EVALUATING_TENANTS))
+    graph_slots: Turns = field(default_factory=lambda: Turns(_EVALUATING_TENANTS))
     examination_slot: asyncio.Lock = field(default_factory=asyncio.Lock)
     retry_slot: asyncio.Lock = field(default_factory=asyncio.Lock)
     _thread: SnapshotThread = field(init=False, default_factory=SnapshotThread)

@@ -127,7 +127,9 @@ def measure(load: str, seconds: float) -> dict[str, Any]:
 
 
 def _write_rules(directory: Path) -> Path:
-    options = {"tenants": {"quiet": {"rule_files": ["rules.yaml"], "query_offset": "0s"}}}
+    # The rules of a tenant run one after another, so its own built-in ones would delay the probe without any load.
+    quiet = {"rule_files": ["rules.yaml"], "query_offset": "0s", "builtin_rules": False}
+    options = {"tenants": {"quiet": quiet}}
     (directory / "rules.yaml").write_text(json.dumps({"groups": [_GROUP]}), "utf-8")
     (directory / "alerting.yaml").write_text(json.dumps(options), "utf-8")
     return directory / "alerting.yaml"

@@ -5,7 +5,7 @@ import time
 from collections import deque
 
 from anyio import CapacityLimiter, to_thread
-from spanhouse_runtime.background import start_task
+from spanhouse_runtime.background import start_task, wait_shielded
 from spanhouse_runtime.units import SECOND_NS
 from spanhouse_runtime.unstored_data import Need, Unstored
 from spanhouse_storage import DataDirectory, Store
@@ -141,7 +141,7 @@ class Pipeline:
     async def wait_for(self, write: Write) -> None:
         """Wait until a request is on disk. A cancellation does not affect the write. Raises RetryableError."""
         try:
-            await asyncio.shield(write)
+            await wait_shielded(write)
         except OSError as error:
             message = f"cannot write the request: {error.strerror}"
             raise RetryableError(message, self._capacity.record_outage(), RetryCause.WRITE) from error

@@ -9,6 +9,7 @@ from functools import partial
 
 from anyio import to_thread
 from spanhouse_runtime.periodic import Job
+from spanhouse_runtime.turns import Rank
 from spanhouse_storage import ShardUnavailable
 from spanhouse_storage.tenant import OWN_TENANT
 
@@ -111,7 +112,7 @@ class TenantWorker:
             with self._runtime.options.priority.urgent() if is_due else nullcontext():
                 if is_due and (catch_up := self._runtime.options.catch_up):
                     await catch_up(self.evaluator.signals(groups), tenant=self._tenant)
-                async with self._runtime.query_slots:
+                async with self._runtime.query_slots.take(self._tenant, Rank.RULE):
                     now = self._clock()
                     try:
                         changes = await self.evaluator.evaluate(groups, self._state, now, config.evaluation)
@@ -197,14 +198,14 @@ class TenantWorker:
             )
             await self._commit(changes)
         if settings.builtin_rules and self._tenant != OWN_TENANT:  # which lacks the rule for these exceptions
-            async with self._runtime.query_slots:
+            async with self._runtime.query_slots.take(self._tenant):
                 await self._new_exceptions.update(self._clock())
         security = self._runtime.rule_groups(self._tenant).get("builtin;security")
         if security and any(rule.name == "RequestFlood" for rule in security.rules):
-            async with self._runtime.query_slots:
+            async with self._runtime.query_slots.take(self._tenant):
                 await self._floods.update(self._clock(), self._config.evaluation.query_offset)
         if (group := self._runtime.rule_groups(self._tenant).get("builtin;services-metrics")) and group.rules:
-            async with self._runtime.query_slots:
+            async with self._runtime.query_slots.take(self._tenant):
                 await self._request_metrics.update(self._clock(), self._state[Alert].values())
 
     async def _send_requests(self) -> None:

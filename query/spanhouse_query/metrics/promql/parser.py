@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
@@ -9,20 +10,27 @@ import promql_parser as nodes
 
 from spanhouse_query.metrics.promql.errors import BadExpression
 from spanhouse_query.metrics.promql.modifiers import MODIFIER_LABEL, mark_modifiers
-from spanhouse_query.metrics.promql.regex import check_parentheses
+from spanhouse_query.metrics.promql.regex import check_parentheses, estimate_compilation
 from spanhouse_query.metrics.series import METRIC_NAME, Matcher, Selector, Steps
 from spanhouse_query.metrics.series.prometheus_names import unescape_name
 from spanhouse_query.metrics.series.selector import POINT_LABELS, MatchOperator
 
 _MATCH_OPERATORS: dict[str, MatchOperator] = {"Equal": "=", "NotEqual": "!=", "Re": "=~", "NotRe": "!~"}
 # Strings and comments. A string without an end is accepted: to search on from each quote would take quadratic time.
-_STRING = re.compile(r"""`([^`]*)`|"(?:[^"\\\n]|\\.)*"?|'(?:[^'\\\n]|\\.)*'?|#[^\n]*""")
+_STRING = re.compile(r"""`([^`]*)`|"(?:[^"\\\n]++|\\.)*+"?|'(?:[^'\\\n]++|\\.)*+'?|#[^\n]*""")
 _MATCHERS = re.compile(r"\{[^{}]*\}")
+_BLANKED_REGEX = re.compile(r'~\s*("+)')
+_MAX_REGEX_MICROSECONDS = 2_000_000
+_MICROSECONDS_PER_COPY = 25  # of a compiled expression, for each bracket and operator
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _AT_BEFORE_1970 = re.compile(r"@\s*-")
 # What nests expressions. The parser is slow for deep trees, and very deep ones overflow its stack and end the process.
 _NESTING = re.compile(r"[(\[+*/%^<>-]|[=!]=|\b(?:and|or|unless|atan2)\b", re.IGNORECASE)
 _MAX_NESTING = 400
+# The parser copies the text below each of them.
+_MAX_COPIED = 20_000_000
+# Each label in a list is looked up in each series.
+_MAX_COMMAS = 2_000
 # The parser recurses at each escape and comment, and 40,000 overflow its stack.
 _MAX_ESCAPES = 5_000
 # ClickHouse rejects statements with ten times as many.
@@ -47,10 +55,15 @@ def parse(text: str) -> nodes.Expr:
     if _AT_BEFORE_1970.search(without_strings):
         raise BadExpression('invalid parameter "query": the @ modifier does not support times before 1970')
     escaped = _STRING.sub(_escape_raw_string, text)
-    nesting = sum(1 for _ in _NESTING.finditer(_MATCHERS.sub(" ", without_strings)))
+    without_matchers = _MATCHERS.sub(" ", without_strings)
+    nesting = sum(1 for _ in _NESTING.finditer(without_matchers))
     _check_count(nesting, "brackets and operators", _MAX_NESTING)
+    _check_count(len(text), f"characters with {nesting} brackets and operators", _MAX_COPIED // max(nesting, 1))
+    _check_count(without_matchers.count(","), "commas between arguments and labels", _MAX_COMMAS)
     _check_count(escaped.count("\\") + escaped.count("#"), "escapes and comments", _MAX_ESCAPES)
-    marked = mark_modifiers(escaped, _STRING.sub(_blank, escaped))
+    syntax = _STRING.sub(_blank, escaped)
+    _check_regexes((escaped[slice(*string.span(1))] for string in _BLANKED_REGEX.finditer(syntax)), nesting)
+    marked = mark_modifiers(escaped, syntax)
     try:
         tree: nodes.Expr = nodes.parse(marked)
     except ValueError as error:
@@ -63,6 +76,21 @@ def parse(text: str) -> nodes.Expr:
 def _check_count(count: int, description: str, limit: int) -> None:
     if count > limit:
         raise BadExpression(f'invalid parameter "query": it has {count} {description}, and can have at most {limit}')
+
+
+def _check_regexes(literals: Iterable[str], nesting: int) -> None:
+    """Raise BadExpression if the parser, which holds the GIL, would take too long for the regular expressions."""
+    microseconds = 0
+    for literal in literals:
+        with suppress(ValueError):  # the parser stops at an invalid string
+            string: Any = nodes.parse(literal) if "\\" in literal else None
+            microseconds += estimate_compilation(literal if string is None else string.val)
+        microseconds += nesting * _MICROSECONDS_PER_COPY
+    if microseconds > _MAX_REGEX_MICROSECONDS:
+        raise BadExpression(
+            'invalid parameter "query": its regular expressions exceed the limit for their compiled size; '
+            r"use fewer of them, fewer repetitions or operators, or [a-z] instead of \w"
+        )
 
 
 def _blank(string: re.Match[str]) -> str:
