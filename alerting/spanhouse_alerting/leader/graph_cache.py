@@ -82,7 +82,7 @@ class GraphCache:
 
     async def _attempt(self, alerts: Sequence[Alert], now: int, *, is_idle: bool) -> GraphUpdate:
         runtime = self._runtime
-        async with runtime.graph_slots:
+        async with runtime.graph_slots.take(self._tenant):
             start, graph = runtime.options.monotonic(), None
             self._watch.begin()
             try:
