@@ -65,7 +65,8 @@ async def test_requests_that_only_protobuf_reads_are_stored_in_canonical_form(st
     """Forty in a row, because this once blocked other requests for half a minute."""
     async with start(segment_age=0.1) as running:
         for index in range(40):
-            assert (await running.post(fields + request_body(f"refused {index}"))).status_code == 200
+            distinct = fields.replace(b"ssssssss", b"%08d" % index)  # copies of a span would count once
+            assert (await running.post(distinct + request_body(f"refused {index}"))).status_code == 200
             assert (await running.post(request_body(f"valid {index}"))).status_code == 200
         await running.wait_for_empty_log()
         status = running.status

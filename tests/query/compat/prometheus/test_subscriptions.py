@@ -280,8 +280,8 @@ def test_stalled_reader_causes_no_error_at_shutdown(tmp_path):
     query = "vector(1)"
     for value in ("x" * 1000, "$1" * 100):
         query = f'label_replace({query}, "a", "{value}", "a", "(.*)")'
-    for number in range(100):  # 10 MB are more than the buffers of a connection hold
-        query = f'label_join({query}, "a{number}", "", "a")'
+    for index in range(100):  # 10 MB are more than the buffers of a connection hold
+        query = f'label_join({query}, "a{index}", "", "a")'
     with running_server("up", tmp_path / "data") as server, socket.socket() as reader:
         reader.connect(("127.0.0.1", int(server.url.rpartition(":")[2])))
         reader.sendall(f"GET {PATH}?{urlencode({'query': query})} HTTP/1.1\r\nhost: localhost\r\n\r\n".encode())
