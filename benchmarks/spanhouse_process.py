@@ -90,15 +90,17 @@ def run_spanhouse(
     idle_seconds: float = 1.5,
     source: str = "",
     python: str = sys.executable,
+    module: str = "spanhouse_cli",
 ) -> Iterator[Spanhouse]:
     """Start `spanhouse up` on random ports and stop it afterwards; without a directory, its data is temporary.
 
     source: the PYTHONPATH of another version. python: the interpreter of another installation.
+    module: the one that runs the command.
     """
     variables = {**os.environ, "PYTHONDONTWRITEBYTECODE": ""}  # otherwise each start may compile all imports
     variables |= {"PYTHONPATH": source} if source else {}
     with data_directory(directory) as data:
-        command = [python, "-m", "spanhouse_cli", "up", f"--data-dir={data}", *_OPTIONS, *options]
+        command = [python, "-m", module, "up", f"--data-dir={data}", *_OPTIONS, *options]
         process = subprocess.Popen(command, stdout=subprocess.DEVNULL, env=variables)
         try:
             status = data / "spanhouse.json"

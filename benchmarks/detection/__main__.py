@@ -13,6 +13,8 @@ check       compares the rollups that `cases` and `week` write with those of rea
 
 A replay sees all spans however late they arrived, and its times are those of alerts, not of notifications. Only `live`
 measures late spans, notifications and real incidents.
+
+`--without all` repeats each replay with one excuse turned off at a time, and lists the cases whose results change.
 """
 
 from __future__ import annotations
@@ -24,6 +26,8 @@ from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from spanhouse_detection.excuse.excuses import EXCUSES
+
 from benchmarks.detection.cases import HARMLESS, LATER, LIVE, OUTAGES
 from benchmarks.detection.dataset import ORIGIN_IN_DAY, Target, fill, past_origin, split_into_days
 from benchmarks.detection.events import HISTORY
@@ -33,11 +37,21 @@ from benchmarks.detection.model import DAY, HOUR, WEEK, Case
 from benchmarks.detection.recordings import find_baselines, send_loop
 from benchmarks.detection.replay import replay
 from benchmarks.detection.rollups import Placement
-from benchmarks.detection.scoring import Alert, Score, case_names, describe, find_situation, score, summarize
+from benchmarks.detection.scoring import (
+    Alert,
+    Score,
+    case_names,
+    describe,
+    describe_difference,
+    find_situation,
+    score,
+    summarize,
+)
 from benchmarks.detection.unseen import UNSEEN
 from benchmarks.detection.week import healthy_systems
 
 _PARTS = ("cases", "later", "unseen", "week", "recordings", "live", "check")
+_EXCUSES = tuple(excuse.name for excuse in EXCUSES)
 _BEFORE = range(-HOUR, 0)
 # The longest outages last four hours. They are replayed in one piece, in which the rules keep their state.
 _AFTER = range(5 * HOUR)
@@ -47,9 +61,11 @@ _UNSEEN_SPAN_WINDOW = range(-HOUR, 90)
 _MINUTES_FROM = -4 * HOUR
 _WEEKDAYS = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
 _RECORDED = range(-HOUR, 30)
+_Results = dict[str, list[Score]]
+"""By the excuse that was turned off, see `Target.vary`."""
 
 
-def _measure_cases(target: Target, cases: Sequence[Case], weekday: str | None) -> list[Score]:
+def _measure_cases(target: Target, cases: Sequence[Case], weekday: str | None) -> _Results:
     periods = [range(-max(case.history for case in (*OUTAGES, *HARMLESS)), _AFTER.stop)]
     minute_of_week = _WEEKDAYS.index(weekday) * DAY + ORIGIN_IN_DAY if weekday else None
 
@@ -59,10 +75,12 @@ def _measure_cases(target: Target, cases: Sequence[Case], weekday: str | None) -
 
     with target.serve((cases, weekday), store) as (server, filled_at):
         origin = past_origin(filled_at, _AFTER.stop, minute_of_week)
-        return _score(cases, replay(server, origin, _BEFORE) + replay(server, origin, _AFTER))
+        return target.vary(
+            server, lambda: _score(cases, replay(server, origin, _BEFORE) + replay(server, origin, _AFTER))
+        )
 
 
-def _measure_unseen(target: Target, cases: Sequence[Case]) -> list[Score]:
+def _measure_unseen(target: Target, cases: Sequence[Case]) -> _Results:
     """Give each case a tenant, so that all of its spans can stop, and its own time in the week."""
     end = max(_UNSEEN_SPAN_WINDOW.stop, *(case.watched for case in cases))
     periods = [*split_into_days(-max(case.history for case in cases), -DAY), range(-DAY, end)]
@@ -75,13 +93,15 @@ def _measure_unseen(target: Target, cases: Sequence[Case]) -> list[Score]:
         fill(target, directory, [place(case, now) for case in cases], periods, _UNSEEN_SPAN_WINDOW)
 
     with target.serve(cases, store) as (server, filled_at):
-        return [
-            score(case, replay(server, place(case, filled_at).origin, range(-HOUR, case.watched), tenant=case.name))
-            for case in cases
-        ]
+
+        def measure(case: Case) -> Score:
+            origin = place(case, filled_at).origin
+            return score(case, replay(server, origin, range(-HOUR, case.watched), tenant=case.name))
+
+        return target.vary(server, lambda: list(map(measure, cases)))
 
 
-def _measure_week(target: Target, cases: Sequence[Case], days: range, piece: int) -> list[Score]:
+def _measure_week(target: Target, cases: Sequence[Case], days: range, piece: int) -> _Results:
     """Replay some days. The whole week is stored, so that all choices of days share their data."""
 
     def store(directory: Path, now: int) -> None:
@@ -89,11 +109,11 @@ def _measure_week(target: Target, cases: Sequence[Case], days: range, piece: int
         fill(target, directory, placements, split_into_days(-HISTORY, WEEK))
 
     with target.serve([replace(case, situations=()) for case in cases], store) as (server, filled_at):
-        alerts = replay(server, past_origin(filled_at, WEEK, 0), range(days.start * DAY, days.stop * DAY), piece=piece)
-    return _score(cases, alerts)
+        origin, minutes = past_origin(filled_at, WEEK, 0), range(days.start * DAY, days.stop * DAY)
+        return target.vary(server, lambda: _score(cases, replay(server, origin, minutes, piece=piece)))
 
 
-def _measure_recordings(target: Target, directories: Sequence[Path], pattern: str) -> list[Score]:
+def _measure_recordings(target: Target, directories: Sequence[Path], pattern: str) -> _Results:
     """Give each system a tenant, because their services have the same names."""
     systems = {
         name: files for path in directories for name, files in find_baselines(path).items() if re.search(pattern, name)
@@ -109,7 +129,11 @@ def _measure_recordings(target: Target, directories: Sequence[Path], pattern: st
 
     with target.serve(systems, store) as (server, filled_at):
         origin = past_origin(filled_at, _RECORDED.stop)
-        return [score(Case(name, ()), replay(server, origin, range(_RECORDED.stop), tenant=name)) for name in systems]
+
+        def measure(name: str) -> Score:
+            return score(Case(name, ()), replay(server, origin, range(_RECORDED.stop), tenant=name))
+
+        return target.vary(server, lambda: list(map(measure, systems)))
 
 
 def _score(cases: Sequence[Case], alerts: Sequence[Alert]) -> list[Score]:
@@ -122,7 +146,8 @@ def _score(cases: Sequence[Case], alerts: Sequence[Alert]) -> list[Score]:
     return [score(case, alerts_by_case[case.name]) for case in cases]
 
 
-def _report(results: Sequence[Score], *, shows_alerts: bool) -> None:
+def _report(variants: _Results, *, shows_alerts: bool) -> None:
+    results = variants.pop("")
     for result in results:
         print(describe(result))
         for alert in (*result.alerts, *result.false_alerts, *result.expected_alerts) if shows_alerts else ():
@@ -130,6 +155,8 @@ def _report(results: Sequence[Score], *, shows_alerts: bool) -> None:
             label = f" [{situation.name}]" if situation else ""
             print(f"{alert.fired:14.1f} to {alert.ended:.1f}  {alert.name}{label}: {alert.summary}")
     print("", *summarize(results), sep="\n")
+    for name, others in variants.items():
+        print(f"\n## without {name}", *describe_difference(results, others), sep="\n")
 
 
 def _parse_options() -> argparse.Namespace:
@@ -145,7 +172,9 @@ def _parse_options() -> argparse.Namespace:
     parser.add_argument("--services", type=int, default=100, help="of the week, in systems of five")
     parser.add_argument("--piece-hours", type=int, default=12, help="of the week that are replayed at once, at most")
     parser.add_argument("--recordings", type=Path, action="append", default=[], metavar="DIRECTORY")
+    parser.add_argument("--without", action="append", default=[], choices=("all", *_EXCUSES), help="turn off an excuse")
     options = parser.parse_args()
+    options.without = _EXCUSES if "all" in options.without else options.without
     options.parts = options.parts or ["cases", "week", *(["recordings"] if options.recordings else [])]
     if not set(options.parts) <= set(_PARTS):
         parser.error(f"the parts are {', '.join(_PARTS)}")
@@ -160,7 +189,7 @@ def _parse_options() -> argparse.Namespace:
 
 def main() -> None:
     options = _parse_options()
-    target = Target(str(options.venv.absolute() / "bin/python"), options.data_dir)
+    target = Target(str(options.venv.absolute() / "bin/python"), options.data_dir, options.without)
 
     def select(cases: Sequence[Case]) -> list[Case]:
         if selected := [case for case in cases if re.search(options.only, case.name)]:

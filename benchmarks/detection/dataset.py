@@ -29,6 +29,7 @@ T = TypeVar("T")
 
 # Hours and days of the rollups begin at the same point of the simulation, whenever the benchmark runs.
 ORIGIN_IN_DAY = 14 * HOUR + 23
+SWITCH = "without"
 _FIRST_MONDAY = 4 * DAY  # in unix minutes
 _MINUTES_PER_EXPORT = 10
 _ENGINE_MEMORY = 3 << 30
@@ -49,13 +50,28 @@ _OPTIONS = (
 
 @dataclass(frozen=True)
 class Target:
-    """The version under test. python: that of its venv. directory: where data is kept; None to keep none."""
+    """The version under test.
+
+    python: that of its venv.
+    directory: where data is kept; None to keep none.
+    without: the excuses that are turned off, one at a time.
+    """
 
     python: str
     directory: Path | None = None
+    without: Sequence[str] = ()
 
     def run(self, directory: Path, *options: str) -> AbstractContextManager[Spanhouse]:
-        return run_spanhouse(*_OPTIONS, *options, directory=directory, python=self.python)
+        module = "benchmarks.detection.ablation" if self.without else "spanhouse_cli"
+        return run_spanhouse(*_OPTIONS, *options, directory=directory, python=self.python, module=module)
+
+    def vary(self, server: Spanhouse, measure: Callable[[], T]) -> dict[str, T]:
+        """Return a result with all excuses under the empty name, and one without each excuse under its name."""
+        results = {}
+        for name in ("", *self.without):
+            (server.directory / SWITCH).write_text(name, "utf-8")
+            results[name] = measure()
+        return results
 
     def settle(self, directory: Path) -> None:
         """Complete the rollups of edges and the merges. A server does this at its start, and otherwise waits."""

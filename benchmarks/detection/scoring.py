@@ -180,6 +180,21 @@ def summarize(results: Sequence[Score]) -> Iterable[str]:
     yield f"A replay forms no incidents. Alerts of a system count as one if at most {INCIDENT_GAP} minutes lie between."
 
 
+def describe_difference(results: Sequence[Score], others: Sequence[Score]) -> Iterable[str]:
+    """Yield the lines of the other results that differ, and then how their totals differ."""
+    yield from (line for own, other in zip(results, others, strict=True) if (line := describe(other)) != describe(own))
+    before, after = _count_totals(results), _count_totals(others)
+    yield ", ".join(f"{after[name] - before[name]:+} {name}" for name in before)
+
+
+def _count_totals(results: Sequence[Score]) -> dict[str, int]:
+    return {
+        "outages found in time": sum(result.verdict == "found" for result in results),
+        "false incidents": sum(len(join_alerts(result.false_alerts)) for result in results),
+        "false alerts": sum(len(result.false_alerts) for result in results),
+    }
+
+
 def _summarize_situations(results: Sequence[Score]) -> Iterable[str]:
     """Yield a line for the false alerts of each situation, and then for the expected ones."""
     groups: dict[tuple[bool, str], dict[str, list[Alert]]] = {}

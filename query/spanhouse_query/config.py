@@ -1,6 +1,8 @@
 """Configuration of the query service."""
 
+from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
+from typing import Any
 
 from spanhouse_storage import Retention
 
@@ -17,6 +19,8 @@ class QueryConfig:
         query. It must equal the lookback of the rollup, which stores matched calls. Otherwise the service map changes
         when a minute is rolled up.
     retention, max_data_size: how long and how much data is stored, as configured in the collector.
+    computed_metrics: the gauges that other packages add to PromQL, by name. They have no stored samples. Each function
+        takes a `RequestContext`, a `Selector` and `Steps`, and returns a `Matrix`.
     """
 
     otlp_http: str = ""
@@ -27,3 +31,4 @@ class QueryConfig:
     lookback: int = 15
     retention: Retention = field(default_factory=Retention)
     max_data_size: int | None = None
+    computed_metrics: Mapping[str, Callable[..., Awaitable[Any]]] = field(default_factory=dict, hash=False)

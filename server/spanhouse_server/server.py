@@ -21,6 +21,7 @@ from spanhouse_collector import Collector
 from spanhouse_collector.privacy.alerts import censor_alert
 from spanhouse_collector.privacy.saved_rules import SavedRules
 from spanhouse_collector.signals import METRICS, TRACES
+from spanhouse_detection.gauge import COMPUTED_METRICS
 from spanhouse_monitors.leader import Leader
 from spanhouse_query import QueryConfig, QueryMetrics
 from spanhouse_query.app import assemble_app
@@ -489,6 +490,7 @@ class Server:
             lookback=lookback_minutes(self._settings),
             retention=retention(self._settings),
             max_data_size=self._settings.max_data_size,
+            computed_metrics=COMPUTED_METRICS,
         )
 
     def _url(self, option: str) -> str:

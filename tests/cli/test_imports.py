@@ -69,7 +69,7 @@ def build(model):
 
 import_chdb()
 with cheap_imports():
-    for name in ("server", "storage", "collector", "query", "alerting", "monitors"):
+    for name in ("server", "storage", "collector", "query", "detection", "alerting", "monitors"):
         package = importlib.import_module(f"spanhouse_{name}")
         for module in pkgutil.walk_packages(package.__path__, f"{package.__name__}."):
             importlib.import_module(module.name)

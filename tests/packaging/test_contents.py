@@ -15,6 +15,7 @@ PACKAGES = {
     "spanhouse_client": "query",
     "spanhouse_collector": "collector",
     "spanhouse_demo": "demo",
+    "spanhouse_detection": "detection",
     "spanhouse_monitors": "monitors",
     "spanhouse_query": "query",
     "spanhouse_runtime": "core",

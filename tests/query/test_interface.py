@@ -1,10 +1,11 @@
-"""The interface of query stays as small as alerting and monitors need it."""
+"""The interface of query stays as small as detection, alerting and monitors need it."""
 
 import ast
 from pathlib import Path
 
 import pytest
 import spanhouse_alerting
+import spanhouse_detection
 import spanhouse_monitors
 from spanhouse_query import interface
 
@@ -21,6 +22,6 @@ def imports_in(package):
 
 def test_interface_has_no_unused_names():
     offered = {(f"{interface.__name__}.{path.stem}", name) for path, _, name in imports_in(interface)}
-    imports = [*imports_in(spanhouse_alerting), *imports_in(spanhouse_monitors)]
+    imports = [*imports_in(spanhouse_detection), *imports_in(spanhouse_alerting), *imports_in(spanhouse_monitors)]
 
     assert offered == {(module, name) for _, module, name in imports}

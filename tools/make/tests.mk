@@ -63,7 +63,7 @@ test-keycloak: $(TOOLS) ## Test sign-in with a real Keycloak, which Maven downlo
 .PHONY: test-shards
 test-shards: export TEST_CLUSTER := shards
 test-shards: PATHS = tests/alerting tests/calls tests/collector/test_edge_*.py tests/collector/test_metric_rollup.py \
-	tests/collector/test_corrections.py tests/monitors tests/promql_conformance tests/query
+	tests/collector/test_corrections.py tests/detection tests/monitors tests/promql_conformance tests/query
 test-shards: test ## Run the tests of queries and rollups on two shards; PATHS selects others
 
 .PHONY: test-cluster

@@ -9,8 +9,9 @@ from pathlib import Path
 from typing import Self
 
 from pydantic import ConfigDict
+from spanhouse_detection.compare.question import UNUSUAL_GAUGE
 from spanhouse_query.interface.logql import LOG_RANGE, guess_pitfalls, parse_rule, rule_languages
-from spanhouse_query.interface.metric_sources import ANALYSIS_GAUGE, SPAN_METRICS, UNUSUAL_GAUGE
+from spanhouse_query.interface.metric_sources import ANALYSIS_GAUGE, SPAN_METRICS
 from spanhouse_query.interface.promql import dry_run, find_unsupported, selectors_in
 from spanhouse_query.interface.series import METRIC_NAME, DuplicateLabels
 from spanhouse_runtime.config_file import (

@@ -4,7 +4,8 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import ClassVar
 
-from spanhouse_query.interface.metric_sources import UNUSUAL_GAUGE, Level, Question
+from spanhouse_detection.compare.question import UNUSUAL_GAUGE, Question
+from spanhouse_detection.compare.series_index import Level
 from spanhouse_query.interface.promql import parse, selectors_in
 from spanhouse_runtime.units import SECOND_MS
 

@@ -6,13 +6,14 @@ from collections.abc import Collection, Hashable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 
+from spanhouse_detection.compare.question import UNUSUAL_GAUGE
+from spanhouse_detection.measure.request_metrics import HISTOGRAMS
 from spanhouse_query.interface.metric_sources import (
     ALL_METRICS,
     HAS_POINTS,
     RESERVED_NAMES,
     SEEN_TABLES,
     SPAN_METRICS,
-    UNUSUAL_GAUGE,
     MetricsAndAnalyses,
     NamedPart,
     Signal,
@@ -74,7 +75,8 @@ class Catalogue:
         self._received_names = {part.prometheus for part in parts}
         self._names = self._received_names | {part.opentelemetry for part in parts}
         self._names |= {name for name, metric in SPAN_METRICS.items() if ends[metric.signal]}
-        self._names |= {UNUSUAL_GAUGE} if ends["traces"] else set()
+        if ends["traces"] or any(metric.name in HISTOGRAMS for metric in series):
+            self._names.add(UNUSUAL_GAUGE)
         self.parts: dict[str, list[NamedPart]] = defaultdict(list)
         self.series: Counter[str] = Counter()
         for part in parts:
@@ -90,6 +92,8 @@ class Catalogue:
         for signal in ends:
             if signal in signals or (signal == "traces" and (names is None or UNUSUAL_GAUGE in names)):
                 ends[signal] = await _find_end(context, signal)
+        if names is not None and UNUSUAL_GAUGE in names:
+            names = {*names, *HISTOGRAMS}
         key = "rule catalogue", None if names is None else frozenset(names)
         version = await read_series_version(context)
         entries = await context.cache.read(key, partial(read_catalogue, context.reader, names), version=version.value)

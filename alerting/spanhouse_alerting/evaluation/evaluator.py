@@ -18,7 +18,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from anyio import to_thread
-from spanhouse_query.interface.metric_sources import Checkpoints
+from spanhouse_detection.gauge import Checkpoints
 from spanhouse_query.interface.series import Selector, Steps
 from spanhouse_query.interface.tenant_data import TenantQueries
 from spanhouse_runtime.clock_steps import CLOCK_TOLERANCE_MS, warn_of_setback

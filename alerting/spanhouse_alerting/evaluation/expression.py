@@ -6,8 +6,9 @@ from typing import Any
 
 import numpy as np
 import promql_parser as nodes
+from spanhouse_detection.compare.question import UNUSUAL_GAUGE
 from spanhouse_query.interface.logql import LOG_RANGE, Language, LogqlEvaluator, parse_rule
-from spanhouse_query.interface.metric_sources import ANALYSIS_GAUGE, SPAN_METRICS, UNUSUAL_GAUGE
+from spanhouse_query.interface.metric_sources import ANALYSIS_GAUGE, SPAN_METRICS
 from spanhouse_query.interface.promql import (
     COMPARISON,
     FUNCTIONS,

@@ -7,7 +7,8 @@ from dataclasses import dataclass, field, replace
 
 import numpy as np
 from promql_parser import VectorSelector
-from spanhouse_query.interface.metric_sources import UNUSUAL_GAUGE, hide_usual
+from spanhouse_detection.compare.question import UNUSUAL_GAUGE
+from spanhouse_detection.gauge import hide_usual
 from spanhouse_query.interface.promql import LOOKBACK, BadExpression, SelectorReader, selector_of
 from spanhouse_query.interface.series import Grouping, Matrix, Steps, WindowQuery, aggregate
 

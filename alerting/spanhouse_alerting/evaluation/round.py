@@ -11,7 +11,8 @@ from itertools import groupby
 
 import anyio
 from anyio import to_thread
-from spanhouse_query.interface.metric_sources import UNUSUAL_GAUGE, match_groups
+from spanhouse_detection.compare.question import UNUSUAL_GAUGE
+from spanhouse_query.interface.metric_sources import match_groups
 from spanhouse_query.interface.promql import EventLoopCaller, WorkerCancelled, run_in_worker
 from spanhouse_query.interface.series import Matrix, Selector, Steps
 from spanhouse_query.interface.tenant_data import Reader, TenantQueries, check_deadline, limit_computation

@@ -5,7 +5,12 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 
 import anyio
-from spanhouse_query.interface.metric_sources import UNUSUAL_GAUGE, Checkpoints, Firing, Level, RowReader, UnusualGauge
+from spanhouse_detection.compare.question import UNUSUAL_GAUGE
+from spanhouse_detection.compare.scan import Firing
+from spanhouse_detection.compare.series_index import Level
+from spanhouse_detection.gauge import Checkpoints, UnusualGauge
+from spanhouse_detection.measure.rows import RowReader
+from spanhouse_query.interface.metric_sources import refuse_range
 from spanhouse_query.interface.series import METRIC_NAME, Matrix
 from spanhouse_query.interface.tenant_data import InexactCalls, TenantQueries
 from spanhouse_runtime.units import MILLISECOND_NS, SECOND_MS, humanize_duration
@@ -31,6 +36,8 @@ class UnusualReader:
         self, queries: TenantQueries, now: int, rule: PreparedRule, alerts: Iterable[Alert], read: Read
     ) -> tuple[Matrix, InexactCalls | None]:
         """alerts: those of the rule, or of the one that it has replaced."""
+        if read.query.function != "instant":
+            raise refuse_range(read.selector)
         # A user's rule may also fire because a measure is usual, as with `unless`.
         is_proof = rule.is_builtin or rule.definition.expr.strip().rfind(UNUSUAL_GAUGE) == 0
         firing = [
@@ -42,7 +49,7 @@ class UnusualReader:
         checkpoints = {} if self.checkpoints is None else self.checkpoints.setdefault(rule.id, {})
         with queries.context(now) as context, anyio.fail_after(queries.store.queries.limits.seconds):
             gauge = UnusualGauge(self.rows, checkpoints, self.levels)
-            matrix = await gauge.read(context, read.selector, read.query, firing)
+            matrix = await gauge.read(context, read.selector, read.query.steps, firing)
         for labels, at, usual_ms, factor in gauge.slowdowns:
             present, usual = (humanize_duration(round(usual_ms * own * MILLISECOND_NS)) for own in (factor, 1))
             # The first selector of an expression gives its value.

@@ -31,7 +31,6 @@ from spanhouse_alerting.records.state import TenantState
 from spanhouse_alerting.routing.dispatch import dispatch, next_dispatch
 from spanhouse_alerting.rules.floods import FloodCounter
 from spanhouse_alerting.rules.new_exceptions import NewExceptionCounter
-from spanhouse_alerting.rules.request_metrics import RequestMetricsJudge
 from spanhouse_alerting.runtime import Runtime
 
 logger = logging.getLogger("spanhouse.alerts")
@@ -51,7 +50,6 @@ class TenantWorker:
         self._queries = runtime.rule_queries(tenant)
         self._new_exceptions = NewExceptionCounter(self._queries)
         self._floods = FloodCounter(self._queries)
-        self._request_metrics = RequestMetricsJudge(self._queries)
         self._future_times = FutureTimes(tenant, self._clock)
         self._awake = asyncio.Event()
         self._has_advanced = False  # whether a round has succeeded since the last chance for a heartbeat
@@ -202,9 +200,6 @@ class TenantWorker:
         if security and any(rule.name == "RequestFlood" for rule in security.rules):
             async with self._runtime.query_slots:
                 await self._floods.update(self._clock(), self._config.evaluation.query_offset)
-        if (group := self._runtime.rule_groups(self._tenant).get("builtin;services-metrics")) and group.rules:
-            async with self._runtime.query_slots:
-                await self._request_metrics.update(self._clock(), self._state[Alert].values())
 
     async def _send_requests(self) -> None:
         runtime = self._runtime

@@ -2,7 +2,7 @@
 
 from functools import cache
 
-from spanhouse_query.interface.metric_sources import UNUSUAL_GAUGE, Question
+from spanhouse_detection.compare.question import UNUSUAL_GAUGE, Question
 from spanhouse_query.interface.promql import parse, selectors_in
 from spanhouse_runtime.units import MINUTE_MS
 

@@ -3,9 +3,11 @@ groups:
 - name: services-metrics
   interval: 1m
   rules:
-  # Spanhouse computes this series (request_metrics.py). It is 0 while the failures are usual.
+  # These are the comparisons of ServiceErrorsRising and ServiceFailing. The second needs no history.
   - alert: RequestMetricsFailing
-    expr: max by (service, environment) (last_over_time(request_metrics_unusual_errors[2m])) > 0.05
+    expr: |
+      spanhouse_service_unusual{measure="metric_errors", above="0.05", confirmed="true"}
+      or spanhouse_service_unusual{measure="metric_failures", above="0.5"} > 0.05
     keep_firing_for: 2m
     labels:
       severity: warning
@@ -14,4 +16,4 @@ groups:
       summary: >-
         {{ $labels.service }}{{ with $labels.environment }} in {{ . }}{{ end }}
         fails {{ $value | printf "%.3g" | humanizePercentage }} of its requests
-      description: Its request metrics show this for the last five minutes. It sends no spans that could show a cause.
+      description: Its request metrics show this for the last minutes. It sends no spans that could show a cause.

@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from functools import lru_cache
 
 import promql_parser as nodes
+from spanhouse_detection.compare.question import UNUSUAL_GAUGE
 from spanhouse_query.interface.logql import parse_rule, restore_logql
-from spanhouse_query.interface.metric_sources import UNUSUAL_GAUGE
 from spanhouse_query.interface.promql import format_expression, format_number, strip_parentheses
 
 # The gauge takes its threshold as a label, because it weighs the evidence for it.

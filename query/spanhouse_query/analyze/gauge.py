@@ -25,7 +25,6 @@ from spanhouse_query.metrics.series.limits import Budget
 from spanhouse_query.metrics.series.prometheus_names import label_name
 from spanhouse_query.metrics.series.resource_labels import accepts_all
 from spanhouse_query.metrics.series.window_query import WindowQuery
-from spanhouse_query.metrics.unusual.gauge import HAS_NO_SAMPLES, UNUSUAL_GAUGE, UnusualGauge, hide_usual
 from spanhouse_query.store_access.time_range import TimeRange
 
 ANALYSIS_GAUGE = "spanhouse_analyze"
@@ -37,7 +36,6 @@ _MAX_VALUES = 500_000
 _SAMPLES_PER_WINDOW = 5
 """One statement reads windows that do not overlap, so a range query reads its data up to this many times."""
 _RESERVED_LABELS = (METRIC_NAME, "alertname", "severity")
-_NEEDS_SUBQUERY = f"{ANALYSIS_GAUGE} has no stored samples; set its window, or write a subquery such as [1h:5m]"
 
 type _Values = dict[tuple[str, ...], dict[int, float | None]]
 """By the keys of a group, and then by the end of a window."""
@@ -52,29 +50,37 @@ class MetricsAndAnalyses(AllMetrics):
     """A source of all PromQL series of a tenant, and of the gauges that have no stored samples."""
 
     async def select(self, selector: Selector, start: int, end: int) -> Selection:
-        if selector.metric_name in (ANALYSIS_GAUGE, UNUSUAL_GAUGE):
+        if selector.metric_name in (ANALYSIS_GAUGE, *self._context.settings.computed_metrics):
             return _GaugeSelection((), selector=selector)
         return await super().select(selector, start, end)
 
     async def evaluate(self, selection: Selection, query: WindowQuery, grouping: Grouping | None = None) -> Matrix:
         if not isinstance(selection, _GaugeSelection):
             return await super().evaluate(selection, query, grouping)
-        if selection.selector.metric_name == UNUSUAL_GAUGE:
-            matrix = hide_usual(await UnusualGauge().read(self._context, selection.selector, query))
-            return aggregate(matrix, grouping) if grouping else matrix
+        selector = selection.selector
         if query.function != "instant":
-            raise BadExpression(_NEEDS_SUBQUERY)
-        try:
-            matrix = await _read(*_parse(self._context, selection.selector), query.steps)
-        except (Problem, FilterError) as error:
-            raise BadExpression(f"{ANALYSIS_GAUGE}: {error}") from None
+            raise refuse_range(selector)
+        compute = self._context.settings.computed_metrics.get(selector.metric_name, _analyze)
+        matrix: Matrix = await compute(self._context, selector, query.steps)
         return aggregate(matrix, grouping) if grouping else matrix
 
     async def samples(self, selection: Selection, after: int, until: int) -> Sequence[RawSeries]:
         if isinstance(selection, _GaugeSelection):
-            is_unusual = selection.selector.metric_name == UNUSUAL_GAUGE
-            raise BadExpression(HAS_NO_SAMPLES if is_unusual else _NEEDS_SUBQUERY)
+            raise refuse_range(selection.selector)
         return await super().samples(selection, after, until)
+
+
+def refuse_range(selector: Selector) -> BadExpression:
+    """Return the error for a range selector of a computed gauge."""
+    advice = "set its window, or write" if selector.metric_name == ANALYSIS_GAUGE else "write"
+    return BadExpression(f"{selector.metric_name} has no stored samples; {advice} a subquery such as [1h:5m]")
+
+
+async def _analyze(context: RequestContext, selector: Selector, steps: Steps) -> Matrix:
+    try:
+        return await _read(*_parse(context, selector), steps)
+    except (Problem, FilterError) as error:
+        raise BadExpression(f"{ANALYSIS_GAUGE}: {error}") from None
 
 
 def _parse(context: RequestContext, selector: Selector) -> tuple[Analysis, int]:

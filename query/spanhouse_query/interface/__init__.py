@@ -1,1 +1,1 @@
-"""The names of query that alerting and monitors use, by topic. They import no other module of query."""
+"""The names of query that detection, alerting and monitors use, by topic. They import no other module of query."""

@@ -1,6 +1,6 @@
 """The sources of metric series: stored points, their rollups, and spans."""
 
-from spanhouse_query.analyze.gauge import ANALYSIS_GAUGE, MetricsAndAnalyses
+from spanhouse_query.analyze.gauge import ANALYSIS_GAUGE, MetricsAndAnalyses, refuse_range
 from spanhouse_query.metrics.clickhouse import StoredMetrics
 from spanhouse_query.metrics.clickhouse.catalogue import NamedPart, named_parts, read_catalogue
 from spanhouse_query.metrics.clickhouse.matchers import filter_values, match_groups
@@ -16,13 +16,10 @@ from spanhouse_query.metrics.from_spans.counts import SERVICE_LABELS, needs_only
 from spanhouse_query.metrics.from_spans.definitions import RESERVED_NAMES, SPAN_METRICS, Signal
 from spanhouse_query.metrics.from_spans.edge_labels import names_server
 from spanhouse_query.metrics.from_spans.former_names import NODE_LABELS, add_current_names
+from spanhouse_query.metrics.from_spans.selectors import drop_empty, select_labels
 from spanhouse_query.metrics.from_spans.source import SEEN_TABLES
 from spanhouse_query.metrics.from_spans.span_rows import names_span, selects_repeated
 from spanhouse_query.metrics.identity.learning import read_identities
 from spanhouse_query.metrics.identity.services import series_table
 from spanhouse_query.metrics.identity.target_labels import AGENT_JOB
-from spanhouse_query.metrics.unusual.gauge import UNUSUAL_GAUGE, Checkpoints, Question, UnusualGauge, hide_usual
-from spanhouse_query.metrics.unusual.rows import RowReader
-from spanhouse_query.metrics.unusual.scan import Firing
-from spanhouse_query.metrics.unusual.series_index import Level
 from spanhouse_query.service_map.former_names import list_renamings

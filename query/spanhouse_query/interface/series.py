@@ -4,6 +4,7 @@ from spanhouse_query.metrics.series import (
     METRIC_NAME,
     CatalogueEntry,
     Grouping,
+    Labels,
     Matcher,
     Matrix,
     Selection,

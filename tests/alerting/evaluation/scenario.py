@@ -5,6 +5,8 @@ from spanhouse_alerting.evaluation.recording import store_series
 from spanhouse_alerting.files.rule_file import RuleGroup
 from spanhouse_alerting.records.alert import Alert
 from spanhouse_alerting.records.state import TenantState
+from spanhouse_detection.gauge import COMPUTED_METRICS
+from spanhouse_query import QueryConfig
 from spanhouse_query.http_api.tenant_queries import TenantQueries
 
 from tests.alerting.clock import NOON
@@ -43,7 +45,7 @@ class Scenario:
     """A tenant whose leader commits all that the evaluator returns. versions: of all alerts, as committed."""
 
     def __init__(self, store, tenant, **options):
-        self.queries = TenantQueries(store, tenant)
+        self.queries = TenantQueries(store, tenant, QueryConfig(computed_metrics=COMPUTED_METRICS))
         self.options = EvaluationOptions(**{"query_offset": 0, **options})
         self.state = TenantState()
         self.groups = {}

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.alerting.evaluation.test_confirmation import System
+from tests.detection.test_excuses import System
 
 pytestmark = [pytest.mark.anyio, pytest.mark.slow]
 

@@ -12,7 +12,8 @@ from spanhouse_alerting.http_api.summary import AlertingSource
 from spanhouse_alerting.records.alert import Alert
 from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.service import Alerting
-from spanhouse_query import create_app
+from spanhouse_detection.gauge import COMPUTED_METRICS
+from spanhouse_query import QueryConfig, create_app
 from spanhouse_query.http_api.endpoint import bind
 from spanhouse_runtime.units import unix_milliseconds
 from starlette.testclient import TestClient
@@ -125,11 +126,12 @@ def create_alerting(store, folder, *, settings="", hook_port=1, clock=unix_milli
     """Return alerting with the files above, and the application that serves it."""
     (folder / "alertmanager.yml").write_text(ROUTES.replace("PORT", str(hook_port)))
     (folder / "alerting.yaml").write_text(yaml.safe_dump(SETTINGS | (yaml.safe_load(settings) or {})))
-    options = AlertingOptions(configuration=SharedConfiguration(folder / "alerting.yaml"), clock=clock)
+    query = QueryConfig(computed_metrics=COMPUTED_METRICS)
+    options = AlertingOptions(configuration=SharedConfiguration(folder / "alerting.yaml"), query=query, clock=clock)
     registry = CollectorRegistry()
     alerting = Alerting(store, options, registry)
     endpoints, source = bind(ENDPOINTS, alerting), AlertingSource(alerting)
-    return alerting, create_app(store, registry=registry, more_endpoints=endpoints, alerts=source)
+    return alerting, create_app(store, registry=registry, settings=query, more_endpoints=endpoints, alerts=source)
 
 
 # The OpenAPI document takes two seconds to create, and is the same for each of these applications.

@@ -4,7 +4,7 @@ import random
 import time
 
 import pytest
-from spanhouse_query.metrics.unusual.imports import is_importing, list_imported_minutes
+from spanhouse_detection.measure.imports import is_importing, list_imported_minutes
 from spanhouse_query.store_access.reader import Reader
 
 from tests.query.edge_rollup import correct, create_corrections, create_rollup, run_step

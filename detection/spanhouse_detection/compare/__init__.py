@@ -1,0 +1,1 @@
+"""The second step: which series are worse than in their past, and since when."""

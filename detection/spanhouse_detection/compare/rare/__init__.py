@@ -1,0 +1,1 @@
+"""Measures for jobs and routes with little traffic."""

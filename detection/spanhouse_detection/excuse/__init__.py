@@ -1,0 +1,1 @@
+"""The third step: harmless reasons for an unusual value. Usual values cost nothing here."""

@@ -1,1 +1,0 @@
-"""The gauge that compares requests and calls with their own past (docs/internals/alerting.md)."""

@@ -1,1 +1,0 @@
-"""What `confirmed="true"` adds: checks whether an unusual value is a fault. Usual values cost nothing."""
