@@ -15,6 +15,7 @@ A replay sees all spans however late they arrived, and its times are those of al
 measures late spans, notifications and real incidents.
 
 `--without all` repeats each replay with one excuse turned off at a time, and lists the cases whose results change.
+It leaves out the rules for jobs and quiet routes.
 """
 
 from __future__ import annotations

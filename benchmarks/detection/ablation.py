@@ -1,7 +1,8 @@
 """`spanhouse`, with a switch for each excuse. The file `without` in the data directory names the one that is off.
 
 A replay costs little after the first. Comparisons do not depend on excuses, nor does one excuse depend on another, so
-both are computed once. If an excuse never held in a replay, the result without it is the same.
+both are computed once. If an excuse never held in a replay, the result without it is the same. The rules for jobs
+and quiet routes have no excuses, and are left out.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
+from spanhouse_alerting.evaluation.replay import Replay
 from spanhouse_alerting.http_api import replay
 from spanhouse_detection import gauge
 from spanhouse_detection.excuse import excuses
@@ -34,6 +36,8 @@ class _Ablation:
         return self._switch.read_text("utf-8") if self._switch.exists() else ""
 
     async def replay(self, queries: Any, group: Any, start: int, end: int, *arguments: Any, **options: Any) -> Any:
+        if not any("confirmed" in rule.expr for rule in group.rules):
+            return Replay((), ())
         key = queries.tenant, group.name, start, end
         if key in self._results and self._without not in self._results[key][1]:
             return self._results[key][0]

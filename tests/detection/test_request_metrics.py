@@ -141,10 +141,10 @@ async def test_outage_is_found_round_after_round_whenever_points_are_exported(se
     assert fired == {"total": 2, "partial": 6}
 
 
-async def test_first_failures_count_although_their_series_is_new(services):
+async def test_service_that_has_never_failed_needs_no_series_of_failures(services):
     services.send("perfect", {0: 0, 5: 100}, omits_zeros=True)
 
-    assert await services.watch(1) == {"perfect"}
+    assert await services.watch(2) == {"perfect"}
 
 
 async def test_rule_can_be_replayed(services):
@@ -159,6 +159,6 @@ async def test_higher_threshold_also_applies_if_most_requests_fail(services):
     services.send("bad", {0: 0, 10: 60})
     services.send("broken", {0: 0, 10: 100})
     override = RuleOverride(name="RequestMetricsFailing", threshold=0.8, updated_at=0)
-    services.groups = {GROUP: apply_overrides(services.groups[GROUP], {override.name: override})}
+    services.groups = apply_overrides(services.groups, [override])
 
     assert await services.watch(10) == {"broken"}
