@@ -12,8 +12,10 @@ import sys
 from pathlib import Path
 from typing import Any
 
+import anyio
 from spanhouse_alerting.evaluation.replay import Replay
 from spanhouse_alerting.http_api import replay
+from spanhouse_alerting.leader.worker import TenantWorker
 from spanhouse_detection import gauge
 from spanhouse_detection.excuse import excuses
 
@@ -29,6 +31,7 @@ class _Ablation:
         self._results: dict[object, Any] = {}
         self._compare, gauge.compare = gauge.compare, self.compare
         self._replay, replay.replay = replay.replay, self.replay
+        TenantWorker.run = _rest
         excuses.EXCUSES = tuple(row._replace(holds=self._with_switch(row)) for row in excuses.EXCUSES)
 
     @property
@@ -48,8 +51,6 @@ class _Ablation:
         return result
 
     async def compare(self, inquiry: Any, measure: Any) -> Any:
-        if inquiry.rows.shares:  # a round of the running rules
-            return await self._compare(inquiry, measure)
         key = inquiry.context.reader.tenant, measure, inquiry.size, inquiry.steps
         if key not in self._results:
             self._results[key] = await self._compare(inquiry, measure)
@@ -67,6 +68,11 @@ class _Ablation:
             return bool(self._results[key])
 
         return holds
+
+
+async def _rest(_worker: TenantWorker) -> None:
+    """Stand in for the rounds of the running rules, which would take most of the time."""
+    await anyio.sleep_forever()
 
 
 if __name__ == "__main__":

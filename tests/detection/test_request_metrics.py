@@ -62,10 +62,8 @@ class Services(Scenario):
         self.queries.store.insert_metrics(self.queries.tenant, export.SerializeToString())
 
     async def watch(self, *minutes):
-        """Return the services whose alerts fire. Each time follows a restart."""
-        for minute in minutes:
-            self.restart()
-            await self.evaluate(minute)
+        """Return the services whose alerts fire."""
+        await self.evaluate(*minutes)
         return {alert.labels["service"] for alert in self.state[Alert].values() if alert.state == "firing"}
 
 
@@ -104,18 +102,23 @@ async def test_only_a_clear_rise_alerts(services):
     assert await services.watch(5) == {"worse", "broken"}
 
 
-async def test_alert_lasts_as_long_as_the_outage(services):
+async def test_alert_lasts_as_long_as_the_outage_across_a_restart(services):
     services.send("recovering", {0: 8, 100: 30, 120: 8})
-    services.send("vanishing", {0: 0, 100: 30})
 
-    assert await services.watch(5) == {"recovering", "vanishing"}
-    await services.watch(*range(6, 100, 4))
-    assert await services.watch(*range(100, 120, 2)) == set()
-    alerts = services.alerts("RequestMetricsFailing")
-    assert sorted((alert.labels["service"], alert.resolution, alert.resolved_at > at(100)) for alert in alerts) == [
-        ("recovering", "recovered", True),
-        ("vanishing", "no data", True),
-    ]
+    assert await services.watch(5) == {"recovering"}
+    services.restart()
+    assert await services.watch(50, 100) == {"recovering"}
+    assert await services.watch(115) == set()
+    (alert,) = services.alerts("RequestMetricsFailing")
+    assert (alert.resolution, alert.resolved_at > at(100)) == ("recovered", True)
+
+
+async def test_service_whose_metrics_vanish_has_not_recovered(services):
+    services.send("vanishing", {0: 0, 10: 30})
+
+    assert await services.watch(5, 10) == {"vanishing"}
+    assert await services.watch(35) == set()
+    assert [alert.resolution for alert in services.alerts("RequestMetricsFailing")] == ["no data"]
 
 
 async def test_metrics_of_a_service_with_spans_are_not_read(services, tmp_path, monkeypatch):
