@@ -1,4 +1,4 @@
-"""Built-in rules know the week, ask for a witness of silence, and need somebody who is harmed."""
+"""Built-in rules know the week, ask for a witness of silence, and ignore rejected strangers."""
 
 import math
 from collections import defaultdict
@@ -123,15 +123,6 @@ async def test_office_closes_without_an_alert_if_earlier_weeks_or_working_days_d
     assert await system.watch(["TrafficCollapsed"], -1, 10) == {("TrafficCollapsed", name) for name in outages}
 
 
-async def test_service_that_is_scaled_to_zero_does_not_collapse(system):
-    system.sample([minute for minute in range(-3 * DAY, -HOUR) if minute % 230 < 170], "sleepy")
-    system.sample(range(-3 * DAY, -HOUR), "steady")
-    for service in ("sleepy", "steady"):
-        system.visit(range(-HOUR, 0), service=service)
-
-    assert await system.watch(SILENCE[:1], -1, 10) == {("TrafficCollapsed", "steady")}
-
-
 async def test_service_that_died_on_sunday_is_silent_until_it_is_retired(system):
     office = -2 * HOUR, 4 * HOUR
     system.sample(shifted([3, 4, 7, 21], *office), "dead")
@@ -164,17 +155,13 @@ async def test_inner_service_is_down_only_if_calls_to_it_fail(system, catalog, e
     assert await system.watch(SILENCE, -1, 10) == expected
 
 
-async def test_alert_outlasts_its_witness_but_not_successful_calls(system):
+async def test_alert_outlasts_its_witness(system):
     system.visit(range(-40, 0), catalog="answered")
     system.visit(range(8), catalog="refused")
     system.visit(range(8, 20))
-    system.visit(range(20, 30), catalog="untraced")
 
     await system.watch(SILENCE, -1, 10, 19)
     assert system.firing() == {("TrafficCollapsed", "catalog")}
-
-    await system.evaluate(30)
-    assert system.firing() == set()
 
 
 @pytest.mark.parametrize(
@@ -275,55 +262,10 @@ async def test_lockout_alerts_although_bots_have_been_rejected_for_an_hour(syste
     assert system.firing() == {("ClientErrorsRising", "web")}
 
 
-async def test_bots_that_leave_are_no_collapse(system):
-    system.visit(range(-90, 10), 5)
-    system.visit(range(-60, 0), 100, status=404)
+async def test_messages_are_late_if_their_consumer_is_slow(system):
+    system.publish(spread(range(-30, 20), 30), lambda minute: 120 if minute < 0 else 20)
 
-    assert await system.watch(SILENCE, -1, 10) == set()
-
-
-async def test_retries_of_one_client_count_only_if_the_usual_requests_do_not_succeed(system):
-    def client(name):
-        return {"client.address": name}
-
-    system.visit(range(-30, 10), 3, service="night")
-    system.visit([2], 12, service="night", status=500)
-    system.visit(range(-30, 0), 3, service="only client", attributes=client("a"))
-    system.visit(range(10), 12, service="only client", status=500, attributes=client("a"))
-    for service in ("retries", "customer", "behind a proxy"):
-        system.visit(range(-30, 10), 20, service=service, attributes=client("proxy"))
-        failing = client("proxy" if service == "behind a proxy" else "a")
-        system.visit(range(10), 40, service=service, status=500, attributes=failing)
-    system.visit(range(-30, 0), 40, service="customer", attributes=client("a"))
-
-    fired = await system.watch(ERRORS, -1, 10)
-
-    assert {service for _, service in fired} == {"only client", "customer", "behind a proxy"}
-
-
-@pytest.mark.parametrize(
-    ("burst", "capacity", "alerts"),
-    [(600, 120, False), (6000, 120, True), (0, 20, True)],
-    ids=["drains", "too large", "slow"],
-)
-async def test_messages_are_not_late_while_their_queue_drains(system, burst, capacity, alerts):
-    system.publish(spread(range(-30, 20), 30) + spread([0], burst), lambda minute: 120 if minute < 0 else capacity)
-
-    assert bool(await system.watch(["MessagesLate"], -1, 20)) == alerts
-
-
-async def test_tail_sampling_without_weights_raises_only_the_alert_that_names_it(system):
-    whole = range(-40, 20)
-    system.visit(range(-40, 0), 100)
-    system.visit(range(20), 5)
-    system.visit(whole, 2, status=500)
-    system.visit(whole, 5, milliseconds=2000)
-
-    fired = await system.watch([*SILENCE, *ERRORS, "OperationSlow", "ServiceSlow", "ServiceSuddenlySlow"], -1, 20)
-
-    assert fired == {("TrafficCollapsed", "web")}
-    (alert,) = system.state[Alert].values()
-    assert alert.annotations["description"].endswith("or its sampling was lowered without weights.")
+    assert await system.watch(["MessagesLate"], -1, 20) == {("MessagesLate", "mailer")}
 
 
 async def test_failed_calls_stay_a_witness_after_a_circuit_breaker_has_opened(system):
@@ -355,15 +297,6 @@ async def test_entry_that_is_called_back_is_the_only_entry(system):
     assert await system.watch(SILENCE, -1, 10) == {("TrafficCollapsed", "web")}
 
 
-async def test_stray_requests_at_night_are_no_scaling_to_zero(system):
-    days = [1, 2, 3, 4]
-    system.sample([*shifted(days, -4 * HOUR, 5 * HOUR), *range(-4 * HOUR, -HOUR)])
-    system.visit(shifted(days, 7 * HOUR, 19 * HOUR)[:: 2 * HOUR], 1)
-    system.visit(range(-HOUR, 0))
-
-    assert await system.watch(SILENCE, -1, 10) == {("TrafficCollapsed", "web")}
-
-
 async def test_daily_decline_does_not_explain_that_all_requests_stop(system):
     days = [1, 2, 3, 4]
     for service in ("down", "declining"):
@@ -375,14 +308,6 @@ async def test_daily_decline_does_not_explain_that_all_requests_stop(system):
     assert await system.watch(SILENCE, -1, 15) == {("TrafficCollapsed", "down")}
 
 
-async def test_one_earlier_slow_request_does_not_make_a_slowdown_look_like_sampling(system):
-    system.visit(range(-40, 0), 100)
-    system.add("web", -10, milliseconds=3000)
-    system.visit(range(20), 22, milliseconds=500)
-
-    assert await system.watch(["OperationSlow"], -1, 20) == {("OperationSlow", "web")}
-
-
 async def test_calls_that_begin_to_fail_alert_although_bots_have_been_passed_on_for_an_hour(system):
     system.visit(range(-30, 60), catalog="answered")
     system.visit(range(60), 30, status=404, catalog="answered")
@@ -392,16 +317,6 @@ async def test_calls_that_begin_to_fail_alert_although_bots_have_been_passed_on_
 
     await system.evaluate(66)
     assert system.firing() == {("DependencyFailing", "catalog")}
-
-
-async def test_service_that_stops_after_bots_have_left_collapses(system):
-    system.visit(range(-90, 40), 8)
-    system.visit(range(-90, 0), 100, status=404)
-
-    assert await system.watch(SILENCE, -1, 10, 39) == set()
-
-    await system.evaluate(50)
-    assert system.firing() == {("TrafficCollapsed", "web")}
 
 
 async def test_messages_stay_late_when_their_wait_becomes_too_long_to_measure(system):

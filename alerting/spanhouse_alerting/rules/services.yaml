@@ -1,7 +1,7 @@
 # Rules for services and queues. Each environment is judged alone.
 # `spanhouse_service_unusual` has a value while there is evidence that a measure is worse than usual, and beyond the
 # threshold `above` or `below` (docs/reference/alerting.md). It waits for that evidence, so these rules need no `for`.
-# With `confirmed`, the value also needs somebody who is harmed, a witness, and an unusual time of the week.
+# With `confirmed`, the value also needs a witness and an unusual time of the week, and must not be due to bots.
 # While a measure of latency is above its usual level, templates get `$labels.durations`: "2.1 s instead of 30 ms".
 # While no service has requests, those of traffic and silence get `$labels.no_telemetry`.
 groups:

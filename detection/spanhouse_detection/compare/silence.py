@@ -29,7 +29,7 @@ from spanhouse_detection.measure.earlier_rows import EARLIER_DAYS, EARLIER_WEEKS
 from spanhouse_detection.measure.imports import is_importing, read_version
 from spanhouse_detection.measure.rows import OUTCOMES, Key
 
-SILENT_WINDOW = 5 * MINUTE_S
+_SILENT_WINDOW = 5 * MINUTE_S
 _NIGHT = 12 * HOUR_S
 _LONGEST_PAUSE = EARLIER_DAYS[-1]
 """A service that has been silent for longer than a long weekend is not expected any more."""
@@ -46,14 +46,14 @@ class _Expectation(NamedTuple):
 async def read_silence(inquiry: Inquiry) -> Matrix:
     """Return the usual requests of five minutes for silent services. An alert lasts until its service has a request."""
     ends = (inquiry.steps.instants // SECOND_MS // MINUTE_S * MINUTE_S).tolist()
-    minutes = range(max(ends[0] - SILENT_WINDOW, 0), max(ends[-1] + MINUTE_S, 0), MINUTE_S)
+    minutes = range(max(ends[0] - _SILENT_WINDOW, 0), max(ends[-1] + MINUTE_S, 0), MINUTE_S)
     rows = await inquiry.rows.read(inquiry.context, OUTCOMES, minutes)
     firing = [alert for alert in inquiry.own_alerts if not _is_retired(inquiry, alert.labels, alert.since)]
     silent = {_key_of(alert.labels): 0.0 for alert in firing}
     watched = dict.fromkeys([*rows.keys[:1], *(_key_of(alert.labels) for alert in inquiry.alerts)])
     samples = []
     for end in ends:
-        is_recent = (rows.start >= end - SILENT_WINDOW) & (rows.start <= end)
+        is_recent = (rows.start >= end - _SILENT_WINDOW) & (rows.start <= end)
         active = {rows.keys[number] for number in np.unique(rows.series[is_recent]).tolist()}
         hour, is_alone = end // HOUR_S * HOUR_S, not (is_recent & (rows.start >= end - 2 * MINUTE_S)).any()
         expected = await _read_expectations(inquiry.context, hour)
@@ -121,7 +121,7 @@ async def _read_expectations(context: RequestContext, hour: int) -> Mapping[Key,
 
 async def _expect(activity: Activity, key: Key) -> _Expectation:
     hours = [activity.hour - age for age in EARLIER_WEEKS]
-    if known := [hour for hour in hours if await activity.has_existed(key, hour - HOUR_S + SILENT_WINDOW)]:
+    if known := [hour for hour in hours if await activity.has_existed(key, hour - HOUR_S + _SILENT_WINDOW)]:
         return median_low([_Expectation(await _count(activity, key, hour), hour, is_weekly=True) for hour in known])
     yesterday = activity.hour - DAY_S
     night = [await activity.read_hour(key, activity.hour - _NIGHT - shift) for shift in (0, HOUR_S)]
@@ -134,7 +134,7 @@ async def _count(activity: Activity, key: Key, start: int) -> float:
     hours = [await activity.read_hour(key, start + shift) for shift in (-HOUR_S, 0, HOUR_S)]
     if any(hour.begins_late or hour.ends_early for hour in hours):
         return 0
-    return min(hour.requests for hour in hours) * SILENT_WINDOW / HOUR_S
+    return min(hour.requests for hour in hours) * _SILENT_WINDOW / HOUR_S
 
 
 def _key_of(labels: Labels) -> Key:

@@ -23,7 +23,7 @@ from spanhouse_detection.compare.inquiry import Inquiry
 from spanhouse_detection.compare.question import Question
 from spanhouse_detection.compare.scan import Firing
 from spanhouse_detection.compare.values import Values
-from spanhouse_detection.excuse import harm, pauses, recurrence, strangers, waits, witness
+from spanhouse_detection.excuse import pauses, recurrence, strangers, waits, witness
 from spanhouse_detection.excuse.lookup import Lookup, Suspect, node_of
 
 
@@ -31,17 +31,15 @@ class Excuse(NamedTuple):
     """A harmless reason for the unusual values of some measures.
 
     is_wait: whether the data may be incomplete. This also applies without `confirmed="true"`.
-    ends_alert: whether it is a disproof, which is also tried after the beginning.
     """
 
     name: str
     holds: Callable[[Lookup, Suspect], Awaitable[bool]]
     measures: Collection[str]
     is_wait: bool = False
-    ends_alert: bool = False
 
 
-_ERRORS = ("errors", "request_errors")
+_ERRORS = ("errors", "request_errors", "call_errors", "metric_errors")
 _LATENCY = ("latency", "request_latency", "p95")
 _ABSENCE = ("traffic", "silence")
 _QUEUES = ("message_wait", "consumption")
@@ -50,17 +48,11 @@ EXCUSES = (
     Excuse("import", waits.is_being_imported, ["traffic"], is_wait=True),
     Excuse("late-spans", waits.may_be_late, ["traffic"], is_wait=True),
     Excuse("preview", witness.is_preview, _ABSENCE),
-    Excuse("tail-sampling", harm.is_sampled_out, [*_ERRORS, "call_errors", *_LATENCY]),
-    Excuse("one-client", harm.is_one_client, ["failures", *_ERRORS]),
-    Excuse("draining-queue", harm.is_draining, ["message_wait"]),
     Excuse("strangers-rejected", strangers.rejects_strangers, ["client_errors"]),
     Excuse("strangers-passed-on", strangers.passes_on_strangers, ["call_errors"]),
     Excuse("usual-pause", pauses.is_usual_pause, ["traffic"]),
-    Excuse("scaling-to-zero", pauses.stops_often, _ABSENCE),
-    Excuse("strangers-left", strangers.have_left, ["traffic"]),
     Excuse("no-witness", witness.has_no_witness, _ABSENCE),
-    Excuse("recurrence", recurrence.recurs, [*_ERRORS, "call_errors", "metric_errors", *_LATENCY, *_QUEUES]),
-    Excuse("lost-spans", witness.lacks_only_spans, _ABSENCE, ends_alert=True),
+    Excuse("recurrence", recurrence.recurs, [*_ERRORS, *_LATENCY, *_QUEUES]),
 )
 
 
@@ -78,7 +70,6 @@ async def excuse(inquiry: Inquiry, question: Question, unusual: Values) -> tuple
     excuses = [row for row in EXCUSES if question.measure in row.measures and (question.is_confirmed or row.is_wait)]
     if not excuses or question.size is None:
         return matrix, []
-    disproofs = [row for row in excuses if row.ends_alert]
     is_unusual = ~np.isnan(matrix.nan_filled)
     first_rows = np.flatnonzero(is_unusual[:, 0]).tolist()
     has_alert = _find_alerts(inquiry.alerts, {row: matrix.labels[row] for row in first_rows})
@@ -93,7 +84,7 @@ async def excuse(inquiry: Inquiry, question: Question, unusual: Values) -> tuple
     for step, row, suspect in zip(steps, rows, suspects, strict=True):
         check_deadline()
         continues = is_unusual[row, step - 1] if step else row in has_alert
-        if await _any_holds(disproofs if continues else excuses, lookup, suspect):
+        if not continues and await _any_holds(excuses, lookup, suspect):
             values[row, step], is_unusual[row, step] = np.nan, False
         elif question.is_confirmed and question.measure in _ABSENCE and await witness.has_no_telemetry(lookup, suspect):
             notes.append(Note(suspect.labels, suspect.at, "no_telemetry"))

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 import numpy as np
-from spanhouse_query.interface.series import Bools, Floats, Labels
+from spanhouse_query.interface.series import Bools, Labels
 from spanhouse_query.interface.tenant_data import RequestContext
 from spanhouse_runtime.units import HOUR_S, MINUTE_S, SECOND_NS
 
@@ -95,16 +95,6 @@ class Totals(NamedTuple):
 
     def rate(self, column: str) -> float:
         return self(column) / self.minutes
-
-    def most(self, column: str) -> float:
-        return float(self.rows.columns[column][self.selected].max(initial=0))
-
-    def most_by_minute(self, column: str) -> Floats:
-        """Return the highest value of each minute that has rows."""
-        starts, minutes = np.unique(self.rows.start[self.selected], return_inverse=True)
-        most = np.zeros(len(starts))
-        np.maximum.at(most, minutes, self.rows.columns[column][self.selected])
-        return most
 
     def where(self, labels: Labels) -> Totals:
         return self._replace(selected=self.selected & self.table.match(labels)[self.rows.series])

@@ -79,19 +79,6 @@ async def passes_on_strangers(lookup: Lookup, suspect: Suspect) -> bool:
     return await _harms_nobody(lookup, server, before, first)
 
 
-async def have_left(lookup: Lookup, suspect: Suspect) -> bool:
-    """Return whether traffic has collapsed only because strangers have left."""
-    before = _Rates.of((await lookup.before(SERVICES, suspect)).where(suspect.series))
-    if before.rejections <= before.successes:
-        return False
-    for change in _list_changes(suspect):
-        totals = await lookup.before(SERVICES, change), await lookup.at_first(SERVICES, change)
-        before, first = (_Rates.of(own.where(change.series)) for own in totals)
-        if first.has_fallen(before, _COLLAPSE) and not await is_usual_pause(lookup, change):
-            return False
-    return True
-
-
 def _list_changes(suspect: Suspect) -> list[Suspect]:
     """Return the beginning of a suspect, and later also its present, because a fault can follow the strangers."""
     has_lasted = suspect.end - suspect.began > BEFORE + DETECTION

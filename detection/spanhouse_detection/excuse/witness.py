@@ -56,17 +56,6 @@ async def has_no_witness(lookup: Lookup, suspect: Suspect) -> bool:
     return not is_entry or await _is_young_copy(lookup, suspect, requests)
 
 
-async def lacks_only_spans(lookup: Lookup, suspect: Suspect) -> bool:
-    """Return whether far more calls to a service succeed than it reports."""
-    service, environment = suspect.service
-    calls = (await lookup.recent(CALLS, suspect, _RECENT)).where({"environment": environment, "server": service})
-    successes = calls("requests") - calls("errors")
-    if successes <= max(_MIN_CALLS, calls("errors")):
-        return False
-    requests = await lookup.recent(OUTCOMES, suspect, _RECENT, of_all=True)
-    return successes > 2 * requests.where(suspect.series)("requests") + _MIN_CALLS
-
-
 async def has_no_telemetry(lookup: Lookup, suspect: Suspect) -> bool:
     return not (await lookup.recent(OUTCOMES, suspect, 2 * MINUTE_S, of_all=True))("requests")
 
