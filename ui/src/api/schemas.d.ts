@@ -2827,6 +2827,10 @@ export type Meta = {
     elapsed_ms: number;
     /** When the newest stored data arrived, in nanoseconds since 1970; null if nothing is stored. */
     freshness: string | null;
+    /** Set if acknowledged data is not stored yet: the answer has all that arrived before this time, in nanoseconds since 1970. */
+    complete_until: string | null;
+    /** Set by a query service without a collector: for how long collectors gather data before they insert it. Their backlog, which it does not know, adds to this. */
+    delay_ms: number | null;
     /** Whether a limit left out results. Further pages do not count as left out. */
     truncated: boolean;
     /** The time range that was read, if it was widened. */
@@ -2841,7 +2845,7 @@ export type Meta = {
     error: number | null;
     /** Set if the range begins before the retention of the data that answers it, such as spans or logs: earlier data is deleted. Nanoseconds since 1970. */
     kept_from: string | null;
-    /** Set if data has expired, or only coarser rollups remain: what this means, for people. */
+    /** Set if data has expired or is late, or only coarser rollups remain: what this means, for people. */
     warnings: string[] | null;
     /** Set if a filter has two readings, or finds nothing and names an attribute that no data has. */
     hints: FilterHint[] | null;
