@@ -20,6 +20,8 @@ from uuid import uuid4
 
 import anyio
 from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportMetricsServiceRequest
+from spanhouse_detection.gauge import COMPUTED_METRICS
+from spanhouse_query import QueryConfig
 from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_query.metrics.clickhouse.matchers import match_groups
 from spanhouse_query.metrics.from_spans import metrics_of
@@ -71,7 +73,9 @@ async def _query(queries: TenantQueries, now: int) -> None:
 
 
 async def _measure(store: Store, directory: Path, options: argparse.Namespace, first: int) -> dict[str, float]:
-    queries = {tenant: TenantQueries(store, tenant) for tenant in _TENANTS}
+    queries = {
+        tenant: TenantQueries(store, tenant, QueryConfig(computed_metrics=COMPUTED_METRICS)) for tenant in _TENANTS
+    }
     seconds: dict[str, list[float]] = {tenant: [] for tenant in _TENANTS}
     for index in range(options.rounds):
         now = first + index * _INTERVAL

@@ -24,6 +24,8 @@ from opentelemetry.proto.trace.v1.trace_pb2 import Span
 from spanhouse_alerting.evaluation.evaluator import EvaluationOptions, RuleEvaluator
 from spanhouse_alerting.records.state import TenantState
 from spanhouse_alerting.rules import builtin_groups
+from spanhouse_detection.gauge import COMPUTED_METRICS
+from spanhouse_query import QueryConfig
 from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_runtime.units import DAY_MS, HOUR_MS, MILLISECOND_NS, MINUTE_MS
 from spanhouse_storage import EmbeddedConfig, QueryLimits, Store, StoreConfig, migrate, open_store
@@ -69,7 +71,13 @@ def _store_spans(store: Store, directory: Path, options: argparse.Namespace, sta
 
 async def _measure_rounds(store: Store, directory: Path, options: argparse.Namespace, first: int) -> dict[str, float]:
     groups = {key: group for key, group in builtin_groups().items() if group.name.startswith("services")}
-    evaluators = {tenant: (RuleEvaluator(TenantQueries(store, tenant)), TenantState()) for tenant in _TENANTS}
+    evaluators = {
+        tenant: (
+            RuleEvaluator(TenantQueries(store, tenant, QueryConfig(computed_metrics=COMPUTED_METRICS))),
+            TenantState(),
+        )
+        for tenant in _TENANTS
+    }
     seconds: dict[str, list[float]] = {tenant: [] for tenant in _TENANTS}
     for now in range(first, first + options.rounds * _INTERVAL, _INTERVAL):
         _store_spans(store, directory, options, now - _INTERVAL, now)

@@ -5,6 +5,7 @@ import time
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
 
+from spanhouse_detection.gauge import COMPUTED_METRICS
 from spanhouse_query.interface.tenant_data import QueryCache, QueryConfig, TenantQueries
 from spanhouse_runtime.priority import Priority
 from spanhouse_runtime.turns import Rank, Turns
@@ -43,7 +44,7 @@ class AlertingOptions:
     """
 
     configuration: Configuration = field(default_factory=lambda: Configuration(None))
-    query: QueryConfig = field(default_factory=QueryConfig)
+    query: QueryConfig = field(default_factory=lambda: QueryConfig(computed_metrics=COMPUTED_METRICS))
     is_only_process: bool = True
     catch_up: Callable[..., Awaitable[None]] | None = None
     member: GroupMember | None = None

@@ -6,6 +6,7 @@ from urllib.parse import unquote
 import anyio
 from prometheus_client import CollectorRegistry
 from spanhouse_access.control import AccessControl
+from spanhouse_detection.gauge import COMPUTED_METRICS
 from spanhouse_query import QueryConfig
 from spanhouse_query.app import assemble_app
 from spanhouse_query.http_api.endpoint import bind
@@ -31,7 +32,8 @@ class InProcess:
     def __init__(self, store: Store, settings: Settings, data: DataDirectory | None) -> None:
         settings = keep_longer_periods(store, settings)
         self._access = AccessControl(store, access_config(settings))
-        operations = Operations(store, QueryConfig(retention=retention(settings)), self._access)
+        config = QueryConfig(retention=retention(settings), computed_metrics=COMPUTED_METRICS)
+        operations = Operations(store, config, self._access)
         endpoints = bind(maintenance_api.ENDPOINTS, Maintenance(settings, store, data))
         self._app = assemble_app(operations, Process(CollectorRegistry()), endpoints)
 

@@ -5,6 +5,8 @@ import time
 
 import pytest
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
+from spanhouse_detection.gauge import COMPUTED_METRICS
+from spanhouse_query import QueryConfig
 from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_query.instrumentation.endpoints import InstrumentationParameters, list_findings
 
@@ -20,7 +22,10 @@ pytestmark = pytest.mark.slow
 @pytest.fixture
 def system(embedded_stores, tmp_path):
     with embedded_stores.open(tmp_path / "engine") as store:
-        yield System(Service(store, None, tmp_path), TenantQueries(store, "default"))
+        yield System(
+            Service(store, None, tmp_path),
+            TenantQueries(store, "default", QueryConfig(computed_metrics=COMPUTED_METRICS)),
+        )
 
 
 def find_incidents(system, received_spans):

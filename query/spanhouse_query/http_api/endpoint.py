@@ -192,7 +192,7 @@ class Endpoint:
     async def bound_handler(self, context: RequestContext, parameters: Any) -> BaseModel | Response:
         """Run the handler with its dependencies."""
         if self.has_environments:
-            context = context.in_environment(parameters.environment)
+            context = context.in_environment(parameters.selected_environment)
         await context.reader.include_imports(parameters.earliest or 0)
         if self.expires and parameters.earliest is not None:
             context.reader.note_expiry(self.expires, parameters.earliest)

@@ -95,7 +95,7 @@ class Parameters(BaseModel):
         return self
 
     @property
-    def environment(self) -> str | None:
+    def selected_environment(self) -> str | None:
         """Each GET request takes it. Handlers need not use it, because `Endpoint` gives it to their reader."""
         return self._environment
 

@@ -32,7 +32,7 @@ class FilterParameters(Parameters):
 
     @property
     def selection(self) -> dict[str, Any]:
-        return self.model_dump(include=set(FilterParameters.model_fields)) | {"environment": self.environment}
+        return self.model_dump(include=set(FilterParameters.model_fields)) | {"environment": self.selected_environment}
 
     @property
     def more_signals(self) -> tuple[str, ...]:

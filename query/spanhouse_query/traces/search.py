@@ -98,7 +98,7 @@ class SearchParameters(RangeParameters):
     def digest(self) -> str:
         """Hash of the request parameters that must be the same for all pages of a search."""
         names = SearchParameters.model_fields.keys() - {"from_", "to", "limit", "cursor", "total"}
-        return hash_parameters(self.model_dump(include=names) | {"environment": self.environment})
+        return hash_parameters(self.model_dump(include=names) | {"environment": self.selected_environment})
 
 
 class ListParameters(SearchParameters):

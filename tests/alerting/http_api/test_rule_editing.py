@@ -219,7 +219,8 @@ def test_every_builtin_rule_has_words_and_its_threshold_can_be_replaced():
     for name in (name for name, description in DESCRIPTIONS.items() if description.unit is not None):
         changed = RuleOverride(name=name, updated_at=0, threshold=0.123).apply(rules[name]).expr
         assert find_threshold(changed).value == 0.123
-        assert changed.count("0.123") == (2 if name in ("PeerMessageLarge", "QueueGrowing") else 1), name
+        has_two = name in ("PeerMessageLarge", "QueueGrowing", "RequestMetricsFailing")
+        assert changed.count("0.123") == (2 if has_two else 1), name
 
 
 @pytest.fixture

@@ -1,4 +1,6 @@
 import pytest
+from spanhouse_detection.gauge import COMPUTED_METRICS
+from spanhouse_query import QueryConfig
 from spanhouse_query.http_api.tenant_queries import TenantQueries
 
 from tests.alerting.incidents.system import System
@@ -14,4 +16,4 @@ def service(tmp_path_factory, open_shared_store):
 
 @pytest.fixture
 def system(service):
-    return System(service, TenantQueries(service.store, fresh_tenant()))
+    return System(service, TenantQueries(service.store, fresh_tenant(), QueryConfig(computed_metrics=COMPUTED_METRICS)))

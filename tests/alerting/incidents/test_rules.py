@@ -12,8 +12,10 @@ from spanhouse_alerting.evaluation.expression import Expression
 from spanhouse_alerting.evaluation.promql import evaluate_expression
 from spanhouse_alerting.rules.new_exceptions import NewExceptionCounter
 from spanhouse_alerting.templates import expand_rule_template
+from spanhouse_detection.gauge import COMPUTED_METRICS
 from spanhouse_instrumentation import peers
 from spanhouse_instrumentation.peers import newcomers
+from spanhouse_query import QueryConfig
 from spanhouse_query.documents import Documents
 from spanhouse_query.errors import states as error_states
 from spanhouse_query.errors.details import ErrorIdParameters, mute_error
@@ -428,7 +430,9 @@ def hosts(service):
         "poisoned": [events("dht.puts", 10, 1010, minutes=5), *lookups(consistent=19, inconsistent=81)],
         "few lookups": lookups(inconsistent=1),
     }
-    system = System(service, TenantQueries(service.store, fresh_tenant()))
+    system = System(
+        service, TenantQueries(service.store, fresh_tenant(), QueryConfig(computed_metrics=COMPUTED_METRICS))
+    )
     service.store.insert_metrics(system.queries.tenant, metrics_request(metrics).SerializeToString())
     return system
 

@@ -127,7 +127,7 @@ class Subscriptions:
         """Generate an empty chunk when the query has a result, and then its events. Raises Problem before that."""
         evaluate = partial(self._evaluate_and_count, tenant, parameters)
         start_feed = partial(Feed, evaluate, parameters.interval / SECOND_NS, self.stops_within)
-        feeds, key = self._feeds[tenant], (parameters.query, parameters.environment, parameters.interval)
+        feeds, key = self._feeds[tenant], (parameters.query, parameters.selected_environment, parameters.interval)
         if key not in feeds.keys and len(feeds.keys) >= _MAX_FEEDS:
             raise query_too_large(f"the tenant has {_MAX_FEEDS} different subscriptions; end or combine some of them")
         with feeds.join(key, start_feed) as feed:
