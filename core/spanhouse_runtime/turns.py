@@ -25,6 +25,8 @@ from enum import IntEnum
 _KEEP_FREE_SECONDS = 1.0
 _SUBSCRIPTION_DIVISOR = 4
 _RESERVE_DIVISOR = 16
+_NO_TENANT = ""
+"""Work of the process takes turns as one more tenant. It is always active, so nothing is kept free for it."""
 
 
 class Rank(IntEnum):
@@ -35,8 +37,7 @@ class Rank(IntEnum):
     SUBSCRIPTION = 2
 
 
-# All work that belongs to no tenant counts as that of one more tenant.
-_current: ContextVar[tuple[str, Rank]] = ContextVar("tenant_and_rank", default=("", Rank.QUERY))
+_current: ContextVar[tuple[str, Rank]] = ContextVar("tenant_and_rank", default=(_NO_TENANT, Rank.QUERY))
 
 
 @contextmanager
@@ -70,6 +71,7 @@ class Turns:
         self._spare = spare
         self._clock = clock
         self._held: Counter[str] = Counter()
+        self._held_by_subscriptions: Counter[str] = Counter()
         self._waiting: dict[str, list[Turn]] = {}
         self._last_use: dict[str, float] = {}  # of the active tenants, which hold, wait, or have just finished
 
@@ -82,12 +84,18 @@ class Turns:
         return sum(len(turns) for name, turns in tuple(self._waiting.items()) if tenant in (None, name))
 
     @asynccontextmanager
-    async def take(self, tenant: str | None = None, rank: Rank | None = None) -> AsyncIterator[None]:
-        """Wait for a slot, and hold it within this context. The defaults are those of `working_for`."""
+    async def take(
+        self, tenant: str | None = None, rank: Rank | None = None, *, max_wait: float | None = None
+    ) -> AsyncIterator[None]:
+        """Wait for a slot, and hold it within this context. The defaults are those of `working_for`.
+
+        max_wait: the seconds after which TimeoutError ends the wait.
+        """
         has_begun = asyncio.Event()
         turn = self.ask(lambda _: has_begun.set(), tenant, rank)
         try:
-            await has_begun.wait()
+            if not turn.has_begun:
+                await asyncio.wait_for(has_begun.wait(), max_wait)
             yield
         finally:
             self.end(turn)
@@ -107,6 +115,7 @@ class Turns:
         """Free the slot of a turn, or its place in the queue."""
         if turn.has_begun:
             self._held -= {turn.tenant: 1}
+            self._held_by_subscriptions -= {turn.tenant: turn.rank is Rank.SUBSCRIPTION}
             self._last_use[turn.tenant] = self._clock()
         else:
             self._dequeue(turn)
@@ -120,6 +129,7 @@ class Turns:
             turn = min(ready_turns, key=lambda turn: (self._held[turn.tenant], self._last_use[turn.tenant]))
             self._dequeue(turn)
             self._held[turn.tenant] += 1
+            self._held_by_subscriptions[turn.tenant] += turn.rank is Rank.SUBSCRIPTION
             self._last_use[turn.tenant] = self._clock()
             turn.has_begun = True
             turn.on_begin(turn)
@@ -132,9 +142,10 @@ class Turns:
         held, free = self._held[turn.tenant], self._slots - self._held.total()
         if not held:
             return free + self._spare > 0
-        if turn.rank is Rank.SUBSCRIPTION and len(self._last_use) > 1 and held >= self._slots // _SUBSCRIPTION_DIVISOR:
+        has_its_share = self._held_by_subscriptions[turn.tenant] >= max(1, self._slots // _SUBSCRIPTION_DIVISOR)
+        if turn.rank is Rank.SUBSCRIPTION and has_its_share and self._last_use.keys() - {turn.tenant, _NO_TENANT}:
             return False
-        return free > (1 if self._idle_tenants else 0)
+        return free > (1 if self._idle_tenants - {_NO_TENANT} else 0)
 
     def _dequeue(self, turn: Turn) -> None:
         self._waiting[turn.tenant].remove(turn)

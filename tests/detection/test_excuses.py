@@ -187,6 +187,21 @@ async def test_rules_of_users_need_no_witness(system):
     assert system.firing() == {("Own", "web"), ("Own", "catalog")}
 
 
+async def test_group_with_an_environment_judges_only_that_one(system):
+    system.visit(range(-5, 10), service="web", environment="staging", status=500)
+    system.visit(range(-5, 10), service="cart", environment="production", status=500)
+    await system.watch([], -1)
+    expr = 'spanhouse_service_unusual{measure="failures", above="0.5"}'
+    system.groups = {
+        name: group({"alert": name, "expr": expr}, name=name, environment=environment)
+        for name, environment in {"All": "", "One": "production"}.items()
+    }
+
+    await system.evaluate(5, 6)
+
+    assert system.firing() == {("All", "web"), ("All", "cart"), ("One", "cart")}
+
+
 @pytest.mark.parametrize(("end", "expected"), [(10, "mailer"), (0, "web")])
 async def test_consumer_is_down_only_if_its_queue_grows(system, end, expected):
     system.publish(spread(range(-40, end), 30), lambda minute: 100 * (minute < 0))

@@ -89,6 +89,30 @@ def test_subscriptions_get_all_slots_only_while_no_other_tenant_is_active():
     assert resource.turns.busy == 4
 
 
+def test_nothing_is_kept_free_for_work_without_a_tenant():
+    resource = Resource(2)
+    resource.turns.end(resource.turns.ask(lambda _: None))
+    resource.ask("a1 a2", Rank.SUBSCRIPTION)
+    assert resource.begun == ["a1", "a2"]
+
+
+def test_long_query_does_not_use_up_the_share_of_subscriptions():
+    resource = Resource(4)
+    resource.ask("a-query b1")
+    resource.ask("a1 a2", Rank.SUBSCRIPTION)
+    assert resource.begun == ["a-query", "b1", "a1"]
+
+
+@pytest.mark.anyio
+async def test_wait_ends_at_its_limit_and_leaves_the_queue():
+    turns = Turns(1)
+    async with turns.take("a", max_wait=0):
+        with pytest.raises(TimeoutError):
+            async with turns.take("b", max_wait=0.001):
+                pass
+        assert turns.count_waiting() == 0
+
+
 def test_spare_slots_are_only_for_tenants_that_hold_none():
     resource = Resource(2, spare=2)
     resource.ask("a1 a2 a3 b1 b2 c1 d1")

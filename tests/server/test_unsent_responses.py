@@ -7,7 +7,7 @@ from contextlib import AsyncExitStack
 import pytest
 from spanhouse_query.http_api import unsent_responses
 from spanhouse_query.http_api.middleware import DisconnectMiddleware
-from spanhouse_query.http_api.unsent_responses import FREE_BYTES, UNSENT
+from spanhouse_query.http_api.unsent_responses import FREE_BYTES, UNSENT, assign_response
 from spanhouse_server.http.server import HttpServers
 from starlette.responses import Response, StreamingResponse
 
@@ -38,6 +38,9 @@ class Server:
         try:
             match scope["path"]:
                 case "/large":
+                    response = Response(bytes(SIZE))
+                case "/other-tenant":
+                    assign_response("other")
                     response = Response(bytes(SIZE))
                 case "/stream":
                     response = StreamingResponse(chunks(lambda: bytes(SIZE)))
@@ -119,13 +122,13 @@ async def test_connection_that_takes_nothing_is_aborted(server, monkeypatch, cap
 async def test_stalled_client_gives_way_to_one_that_reads(server, monkeypatch):
     monkeypatch.setattr(unsent_responses, "_CHECK_SECONDS", 0.05)
     stalled = await server.ask("/large")
-    await until(lambda: UNSENT.size and UNSENT.make_room(SIZE))
+    await until(lambda: UNSENT.size and UNSENT.make_room(SIZE, ""))
 
     assert (await read_all(await server.ask("/large"))).endswith(bytes(SIZE))
     assert len(await read_all(stalled)) < SIZE
 
 
-async def test_reading_client_keeps_its_answer_while_other_large_ones_are_refused(server, monkeypatch):
+async def test_reading_client_keeps_its_answer_while_other_large_ones_of_its_tenant_are_refused(server, monkeypatch):
     monkeypatch.setattr(unsent_responses, "_CHECK_SECONDS", 600)
     reading = await server.ask("/large")
     await until(lambda: UNSENT.size)
@@ -134,6 +137,7 @@ async def test_reading_client_keeps_its_answer_while_other_large_ones_are_refuse
         assert (await read_all(await server.ask(path))).startswith(b"HTTP/1.1 503")
     assert len(await read_all(await server.ask("/own-event"))) < FREE_BYTES
     assert (await read_all(await server.ask("/small"))).endswith(bytes(2 * FREE_BYTES))
+    assert (await read_all(await server.ask("/other-tenant"))).endswith(bytes(SIZE))
     assert (await read_all(reading)).endswith(bytes(SIZE))
 
 

@@ -165,7 +165,8 @@ class Round:
                 return result
             if name == UNUSUAL_GAUGE:
                 alerts = self.alerts.list_alerts(job.rule)
-                read_gauge = partial(self.unusual.read, self.queries, self.now, job.rule, alerts, read)
+                queries = replace(self.queries, environment=environment)
+                read_gauge = partial(self.unusual.read, queries, self.now, job.rule, alerts, read)
                 matrix, reader.inexact_calls[read] = call(read_gauge)
                 return matrix
             if not self._is_in_memory(name):

@@ -116,7 +116,7 @@ async def _read_expectations(context: RequestContext, hour: int) -> Mapping[Key,
 
     start = max(hour - EARLIER_WEEKS[-1] - 2 * DAY_S, 0)
     version = hour, await read_version(context.reader, start, max(hour - _NIGHT + HOUR_S, start), IMPORT_AGE)
-    return await context.reader.cache.read(("expected requests", context.reader.environment), load, version=version)
+    return await context.reader.cache.read("expected requests", load, version=version)
 
 
 async def _expect(activity: Activity, key: Key) -> _Expectation:

@@ -22,5 +22,5 @@ async def read_earlier_rows(
         return Rows.empty(source)
     reader = context.reader
     version = await read_source_version(reader, source, periods.start, periods.stop, IMPORT_AGE)
-    key = "earlier rows", source, periods, nodes, context.reader.environment
+    key = "earlier rows", source, periods, nodes
     return await reader.cache.read(key, lambda: read_rows(context, source, periods, nodes, judged_at), version=version)

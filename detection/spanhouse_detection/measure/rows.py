@@ -118,7 +118,7 @@ class RowReader:
 
     newest: float = math.inf
     shares: bool = False
-    _results: dict[tuple[Source, range], tuple[Rows, InexactCalls | None]] = field(default_factory=dict)
+    _results: dict[tuple[Source, str | None, range], tuple[Rows, InexactCalls | None]] = field(default_factory=dict)
 
     async def read(
         self, context: RequestContext, source: Source, periods: range, nodes: frozenset[str] = frozenset()
@@ -126,13 +126,15 @@ class RowReader:
         """Return the totals of some minutes or hours. nodes: if there are any, other series may be left out."""
         if not periods or (source.has_spans and periods.start > self.newest):
             return Rows.empty(source)
-        for (own_source, own), (rows, inexact_calls) in self._results.items():
-            if (own_source, own.step) == (source, periods.step) and periods[0] in own and periods[-1] in own:
+        environment = context.reader.environment
+        for (own_source, own_environment, own), (rows, inexact_calls) in self._results.items():
+            is_alike = (own_source, own_environment, own.step) == (source, environment, periods.step)
+            if is_alike and periods[0] in own and periods[-1] in own:
                 context.reader.record_inexact_calls(inexact_calls)
                 return rows if own == periods else rows.between(periods.start, periods.stop)
         rows = await read_rows(context, source, periods, nodes)
         if self.shares and not nodes:
-            self._results[source, periods] = rows, context.reader.inexact_calls
+            self._results[source, environment, periods] = rows, context.reader.inexact_calls
         return rows
 
 

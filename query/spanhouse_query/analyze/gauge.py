@@ -77,6 +77,9 @@ def refuse_range(selector: Selector) -> BadExpression:
 
 
 async def _analyze(context: RequestContext, selector: Selector, steps: Steps) -> Matrix:
+    named = [item.value for item in selector.alternatives[0] if (item.name, item.operator) == ("environment", "=")]
+    if not context.reader.shows(named):
+        return Matrix.empty(steps.count)
     try:
         return await _read(*_parse(context, selector), steps)
     except (Problem, FilterError) as error:

@@ -23,6 +23,8 @@ from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import NoParameters, Parameters, RangeParameters
 from spanhouse_query.http_api.recent_data import RecentData, StoreForQuery
 from spanhouse_query.http_api.tenant_queries import TenantQueries
+from spanhouse_query.http_api.unsent_responses import assign_response
+from spanhouse_query.store_access.compute_budget import seconds_left
 from spanhouse_query.store_access.query_cache import QueryCache
 from spanhouse_query.tracer import TENANT_ATTRIBUTE
 
@@ -111,6 +113,7 @@ class Operations:
         with report_refusals(self.access):
             admission = await admit(self.access, call, permission)
             trace.get_current_span().set_attribute(TENANT_ATTRIBUTE, admission.tenant)
+            assign_response(admission.tenant)
             arguments = await parse(admission, now)
             queries = TenantQueries(self.store, admission.tenant, self.settings, self.cache)
             async with admission.recording():
@@ -118,7 +121,8 @@ class Operations:
                     if isinstance(arguments, RangeParameters) and not arguments.compares:
                         context.reader.time_range = arguments.range
                     recent_data = await self._store_recent_data(context, set(signals), arguments)
-                    async with self.turns.take() if signals and permission is Action.READ else nullcontext():
+                    is_read = signals and permission is Action.READ
+                    async with self.turns.take(max_wait=seconds_left()) if is_read else nullcontext():
                         return await handler(replace(context, recent_data=recent_data), arguments)
 
     def recent_data(self, context: RequestContext, signals: Collection[str], *, is_live: bool) -> RecentData:

@@ -3,6 +3,7 @@
 150 subscribers wait for the same event of 6 MB, which counts once. Then 30 clients ask for answers of 6 MB, and stop
 reading. With 20 of these, large responses have used their half of the bound. So the next one aborts the clients that
 have stalled for a second. If all of them still read, it is refused instead, and they get their whole answers.
+A tenant that holds little is still answered, from the other half.
 """
 
 import asyncio
@@ -11,8 +12,10 @@ import time
 from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from contextvars import ContextVar
 
 from spanhouse_runtime.resources import own_resources
+from spanhouse_runtime.turns import has_room
 
 from spanhouse_query.http_api.problems import Problem
 
@@ -35,11 +38,17 @@ class Recipient:
     """
 
     def __init__(self, progress: Callable[[], object] = object, abort: Callable[[], object] = lambda: None) -> None:
+        self.tenant = ""
         self._progress = progress
         self._abort = abort
         self._mark: object = None
         self._since = self._progressed_at = 0.0
         self._timer: asyncio.TimerHandle | None = None
+
+    def await_response(self) -> None:
+        """Become the recipient of the request that this task serves, whose tenant is not yet known."""
+        self.tenant = ""
+        _recipient.set(self)
 
     def watch(self) -> None:
         """Abort the client if it takes nothing for too long, from now until `rest`."""
@@ -73,23 +82,38 @@ class Recipient:
             self.abort(f"its client has taken nothing for {_STALL_SECONDS:g} s")
 
 
+_recipient: ContextVar[Recipient | None] = ContextVar("recipient", default=None)
+
+
+def assign_response(tenant: str) -> None:
+    """Count the response to the current request as that of a tenant."""
+    if recipient := _recipient.get():
+        recipient.tenant = tenant
+
+
 class UnsentResponses:
-    """The bodies that wait for their recipients. size: their bytes, in which a shared body counts once."""
+    """The bodies that wait for their recipients."""
 
     def __init__(self) -> None:
-        self.size = 0
+        self._sizes: Counter[str] = Counter()  # by tenant
         self._bodies: dict[Recipient, bytes] = {}
         self._holders: Counter[int] = Counter()
+        self._tenants: dict[int, str] = {}
 
-    def make_room(self, size: int) -> bool:
+    @property
+    def size(self) -> int:
+        """Their bytes, in which a shared body counts once."""
+        return self._sizes.total()
+
+    def make_room(self, size: int, tenant: str) -> bool:
         """Return whether a body of this size may be sent. If necessary, stalled clients are aborted for it."""
-        limit = MAX_BYTES // 2 if size >= LARGE_BYTES else MAX_BYTES
-        if size <= FREE_BYTES or self.size < limit:
+        share = 0.5 if size >= LARGE_BYTES else 1.0
+        if size <= FREE_BYTES or has_room(self._sizes, tenant, 1, MAX_BYTES, share):
             return True
         for recipient in [recipient for recipient in self._bodies if recipient.has_stalled()]:
             self._release(recipient)
             recipient.abort("its client has stopped reading, and other responses need the memory")
-            if self.size < limit:
+            if has_room(self._sizes, tenant, 1, MAX_BYTES, share):
                 return True
         return False
 
@@ -99,7 +123,9 @@ class UnsentResponses:
     @contextmanager
     def hold(self, recipient: Recipient, body: bytes) -> Iterator[None]:
         """Count a body while it is sent."""
-        self.size += 0 if self.is_held(body) else len(body)
+        if not self.is_held(body):
+            self._tenants[id(body)] = recipient.tenant
+            self._sizes[recipient.tenant] += len(body)
         self._holders[id(body)] += 1
         self._bodies[recipient] = body
         try:
@@ -112,7 +138,7 @@ class UnsentResponses:
             self._holders[id(body)] -= 1
             if not self._holders[id(body)]:
                 del self._holders[id(body)]
-                self.size -= len(body)
+                self._sizes -= {self._tenants.pop(id(body)): len(body)}
 
 
 def no_room() -> Problem:

@@ -127,6 +127,8 @@ _current: ContextVar[ComputeBudget | None] = ContextVar("compute_budget", defaul
 def limit_computation(tenant: str, seconds: float) -> Iterator[ComputeBudget]:
     """Limit the computation of the current request, with its threads and tasks. seconds: time until the deadline."""
     budget = ComputeBudget(tenant, time.monotonic() + seconds)
+    if outer := _current.get():  # a step must not wait for the slot that its request holds
+        budget.queue = ComputationQueue(slots=1) if outer.has_slot else outer.queue
     token = _current.set(budget)
     try:
         yield budget
@@ -214,9 +216,7 @@ async def within_seconds[Result](seconds: float, work: Coroutine[Any, Any, Resul
     request = _current.get()
     if request is None:
         return await work
-    with limit_computation(request.tenant, min(seconds, request.seconds_left)) as step:
-        # A step must not wait for the slot that its request holds.
-        step.queue = ComputationQueue(slots=1) if request.has_slot else request.queue
+    with limit_computation(request.tenant, min(seconds, request.seconds_left)):
         return await within_deadline(work)
 
 

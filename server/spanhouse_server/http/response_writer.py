@@ -53,7 +53,8 @@ class ResponseWriter:
                 has_started = True
                 is_event_stream = headers.get(b"content-type", b"").startswith(b"text/event-stream")
                 is_long_stream = message["status"] == 200 and not is_event_stream
-                is_refused = not UNSENT.make_room(int(headers.get(b"content-length", LARGE_BYTES * is_long_stream)))
+                size = int(headers.get(b"content-length", LARGE_BYTES * is_long_stream))
+                is_refused = not UNSENT.make_room(size, self._recipient.tenant)
                 await (no_room().response(scope["path"])(scope, receive, send) if is_refused else send(message))
             elif not is_refused:
                 await self._send_body(message, send, is_event_stream=is_event_stream)
@@ -61,6 +62,7 @@ class ResponseWriter:
         with anyio.CancelScope() as request:
             self._request = request
             await self._flow.drain()  # a client that has not taken the previous response gets no further work
+            self._recipient.await_response()
             await app(scope, receive, send_within_bound)
         if request.cancelled_caught and has_started:
             self._transport.abort()
@@ -72,7 +74,7 @@ class ResponseWriter:
         if len(body) <= FREE_BYTES:
             await send(message)
             return
-        has_room = UNSENT.is_held(body) or UNSENT.make_room(len(body))
+        has_room = UNSENT.is_held(body) or UNSENT.make_room(len(body), self._recipient.tenant)
         # Other responses were admitted at their start. A stream of events has no end, and its client connects again.
         if is_event_stream and not has_room:
             self._recipient.abort(no_room().detail)

@@ -2,6 +2,7 @@
 
 import asyncio
 import time
+from collections import Counter
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, contextmanager
 from typing import Any
@@ -13,6 +14,7 @@ from grpc import aio
 from grpc_reflection.v1alpha import reflection
 from spanhouse_access.config import AccessConfig
 from spanhouse_access.origin import Origin
+from spanhouse_runtime.turns import has_room
 from spanhouse_storage import StoreError
 from starlette.datastructures import Headers
 
@@ -91,7 +93,7 @@ class QueryService:
     def __init__(self, operations: Operations, metrics: QueryMetrics) -> None:
         self._operations = operations
         self._metrics = metrics
-        self._unsent_bytes = 0
+        self._unsent_bytes: Counter[str] = Counter()
 
     def handler(self) -> grpc.GenericRpcHandler:
         return grpc.method_handlers_generic_handler(SERVICE, {name: self._stream(name) for name in METHODS})
@@ -100,25 +102,28 @@ class QueryService:
         """Serve a method as a stream, which tells when a message is sent. A unary response is a stream of one."""
 
         async def method(request: bytes, context: Context) -> AsyncIterator[bytes]:
+            recipient = Recipient()
+            recipient.await_response()
             async with self._observe(name, context):
                 async for message in self._call(name, request, context):
-                    with self._unsent(message):
+                    with self._unsent(recipient, message):
                         yield message
 
         return grpc.unary_stream_rpc_method_handler(method)
 
     @contextmanager
-    def _unsent(self, message: bytes) -> Iterator[None]:
+    def _unsent(self, recipient: Recipient, message: bytes) -> Iterator[None]:
         """Count a message until its client has taken it. Raises Problem if there is no room for it."""
-        has_share = len(message) <= FREE_BYTES or self._unsent_bytes < _MAX_UNSENT_BYTES
-        if not (has_share and UNSENT.make_room(len(message))):
+        tenant = recipient.tenant
+        has_share = len(message) <= FREE_BYTES or has_room(self._unsent_bytes, tenant, 0, 2 * _MAX_UNSENT_BYTES, 0.5)
+        if not (has_share and UNSENT.make_room(len(message), tenant)):
             raise no_room()
-        self._unsent_bytes += len(message)
+        self._unsent_bytes[tenant] += len(message)
         try:
-            with UNSENT.hold(Recipient(), message):
+            with UNSENT.hold(recipient, message):
                 yield
         finally:
-            self._unsent_bytes -= len(message)
+            self._unsent_bytes -= {tenant: len(message)}
 
     @asynccontextmanager
     async def _observe(self, method: str, context: Context) -> AsyncIterator[None]:
