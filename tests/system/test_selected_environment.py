@@ -213,6 +213,17 @@ def test_staging_changes_no_answer_about_production(server, client):
     assert set(without_effect) == WITHOUT_DATA
 
 
+def test_metrics_from_spans_leave_out_spans_without_an_environment(server, client):
+    server.export(request({"bare": [span("GET /", kind=SERVER, start=START)]}))
+    for metric in ("spanhouse_service_requests_total", "traces_spanmetrics_calls_total"):
+        query = {"query": f'increase({metric}{{service="bare"}}[1h])', "time": END // SECOND}
+        results = (
+            client.get("/prometheus/api/v1/query", params=query | {"environment": name}).json()["data"]["result"]
+            for name in ("", "production")
+        )
+        assert list(map(len, results)) == [1, 0]
+
+
 def test_tail_has_only_the_records_of_production(server, client):
     def read_tail(**parameters):
         return client.get("/api/v1/logs/tail", params={"environment": "production", **parameters}).json()

@@ -30,10 +30,14 @@ async def add_service_labels(
     options: EvaluationOptions,
 ) -> None:
     """Label the episodes that have begun in a round. They keep these labels, whatever becomes of their services."""
-    needs_labels = (any(_list_services(alert.labels, {})) and _is_new(alert, state) for alert in tracker.versions)
-    if not tracker.versions or not await to_thread.run_sync(any, needs_labels):
+    new = (alert for alert in tracker.versions if any(_list_services(alert.labels, {})) and _is_new(alert, state))
+    if not tracker.versions or not (environments := await to_thread.run_sync(set, map(_environment_of, new))):
         return
-    owners = await _read_owners(queries, now)
+    of_all = await _read_owners(queries, now)
+    owners = {}
+    for environment in environments - {""}:  # one that names no team of its own has that of the others
+        own = await _read_owners(replace(queries, environment=environment), now)
+        owners[environment] = {**of_all, **{name: owner for name, owner in own.items() if owner.explicit_team}}
     # A built-in rule leaves a label empty only because its series lacks it.
     own_groups = (group for key, group in rules.groups.items() if not key.startswith(f"{BUILTIN};"))
     own_names = {rule.id: rule.labels.keys() for group in own_groups for rule in group.rules}
@@ -44,12 +48,16 @@ async def add_service_labels(
         if (labels := _find_continued_labels(alert, state)) is None:
             labels = {
                 name: options.external_labels.get(name, value)
-                for name, value in _describe_service(alert.labels, owners).items()
+                for name, value in _describe_service(alert.labels, owners.get(_environment_of(alert), of_all)).items()
                 if value and name not in alert.labels and name not in own_names.get(alert.rule, ())
             }
         return replace(alert, service_labels=labels) if labels else alert
 
     await to_thread.run_sync(tracker.change_versions, add)
+
+
+def _environment_of(alert: Alert) -> str:
+    return alert.labels.get("environment", "")
 
 
 def _is_new(alert: Alert, state: TenantState) -> bool:

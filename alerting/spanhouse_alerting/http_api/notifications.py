@@ -7,6 +7,7 @@ from spanhouse_query.interface.tenant_data import RequestContext
 
 from spanhouse_alerting.http_api.answers import AttemptAnswer, NotificationAnswer, NotificationsAnswer
 from spanhouse_alerting.http_api.listing import ListParameters, list_records
+from spanhouse_alerting.incidents.grouping import environments_of
 from spanhouse_alerting.records.notification import Attempt, Notification, Outcome
 from spanhouse_alerting.service import Alerting
 
@@ -39,6 +40,7 @@ async def list_notifications(
         includes=lambda item: (
             parameters.receiver in (None, item.receiver)
             and parameters.outcome in (None, item.outcome)
+            and context.reader.shows(environments_of(item.alerts))
             and (parameters.from_ is not None or item.is_recent(alerting.clock()))
         ),
         order=lambda item: (not failed_attempts(item), -item.created_at),

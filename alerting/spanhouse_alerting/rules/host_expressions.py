@@ -7,7 +7,7 @@ from spanhouse_query.interface.metric_sources import AGENT_JOB
 from spanhouse_alerting.host_metrics import HOST_METRICS, ID_PATTERN, NODE_NAME_METRIC, Meaning, memory_in
 
 _OPENTELEMETRY, _PROMETHEUS = HOST_METRICS["opentelemetry"], HOST_METRICS["prometheus"]
-_HOST = "job, instance, host, host_name"
+_HOST = "job, instance, host, host_name, spanhouse_environment"
 _FILE_SYSTEM = f"{_HOST}, mountpoint, system_filesystem_mountpoint"
 # Targets keep all other labels, because several may have the instance `localhost:9100`.
 _NODE_LABELS = "device, device_error, fstype, mountpoint, domainname, machine, nodename, release, sysname, version"

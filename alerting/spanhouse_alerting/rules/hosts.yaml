@@ -13,7 +13,10 @@ groups:
     labels:
       severity: warning
       type: resource-exhaustion
-      instance: "{{ or $labels.instance $labels.host_name }}"
+      <<: &host
+        instance: "{{ or $labels.instance $labels.host_name }}"
+        environment: "{{ or $labels.environment $labels.spanhouse_environment }}"
+        spanhouse_environment: ""
     annotations:
       summary: >-
         ${Host} uses {{ $value | humanizePercentage }} of its CPU
@@ -25,7 +28,7 @@ groups:
     labels:
       severity: error
       type: resource-exhaustion
-      instance: "{{ or $labels.instance $labels.host_name }}"
+      <<: *host
       id: cpu-high-{{ or $labels.instance $labels.host_name $labels.job }}
     annotations:
       summary: >-
@@ -38,7 +41,7 @@ groups:
     labels:
       severity: error
       type: resource-exhaustion
-      instance: "{{ or $labels.instance $labels.host_name }}"
+      <<: *host
       id: memory-high-{{ or $labels.instance $labels.host_name $labels.job }}
     annotations:
       summary: >-
@@ -53,7 +56,7 @@ groups:
     labels:
       severity: critical
       type: resource-exhaustion
-      instance: "{{ or $labels.instance $labels.host_name }}"
+      <<: *host
       mountpoint: "{{ or $labels.mountpoint $labels.system_filesystem_mountpoint }}"
     annotations:
       summary: >-
@@ -88,7 +91,7 @@ groups:
     labels:
       severity: critical
       type: resource-exhaustion
-      instance: "{{ or $labels.instance $labels.host_name }}"
+      <<: *host
       mountpoint: "{{ or $labels.mountpoint $labels.system_filesystem_mountpoint }}"
     annotations:
       summary: >-
@@ -102,7 +105,7 @@ groups:
     expr: |
       group by (
         job, instance, host, host_name, device, system_device, system_device_name, mountpoint,
-        system_filesystem_mountpoint
+        system_filesystem_mountpoint, spanhouse_environment
       ) (
         last_over_time(system_filesystem_became_read_only[15m]) == 1
         or system_filesystem_usage_bytes{mode="ro"}
@@ -129,7 +132,7 @@ groups:
     labels:
       severity: critical
       type: errors
-      instance: "{{ or $labels.instance $labels.host_name }}"
+      <<: *host
       mountpoint: "{{ or $labels.mountpoint $labels.system_filesystem_mountpoint }}"
     annotations:
       summary: >-

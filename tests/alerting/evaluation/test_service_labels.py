@@ -94,6 +94,17 @@ async def test_alerts_get_the_explicit_team_and_the_only_environment(shop):
     assert [alert.service_labels for alert in shop.versions] == [added for _, _, added in cases]
 
 
+async def test_alert_gets_the_team_of_its_own_environment(shop):
+    teams = {"production": "money", "staging": "testers"}
+    for environment, team in teams.items():
+        shop.send([0], environment, team=team)
+    shop.groups = {"shop": group(*(rule_with({"service": "pay", "environment": name}) for name in teams))}
+
+    await shop.evaluate(1)
+
+    assert {alert.labels["environment"]: alert.service_labels["team"] for alert in shop.versions} == teams
+
+
 async def test_external_labels_win(store, tenant, tmp_path):
     shop = Shop(store, tenant, tmp_path, external_labels={"team": "platform"})
     shop.send([0], team="money")

@@ -20,7 +20,7 @@ def anyio_backend():
 class Hosts(Scenario):
     has_long_names = False
 
-    def send(self, host, name, states, minutes=range(7), **attributes):
+    def send(self, host, name, states, minutes=range(7), environment="", **attributes):
         prefix = f"system.{name.partition('.')[0]}." if self.has_long_names else ""
         attributes = {prefix + key: text for key, text in attributes.items()}
         points = [
@@ -31,7 +31,8 @@ class Hosts(Scenario):
         metric = counter(f"system.{name}", *points, unit="{inodes}" if "inodes" in name else "By", monotonic=False)
         if name.endswith("utilization"):
             metric = gauge(f"system.{name}", *points, unit="1")
-        request = metrics_request({"": [metric]}, resource={"host.name": host})
+        resource = {"host.name": host} | ({"deployment.environment.name": environment} if environment else {})
+        request = metrics_request({"": [metric]}, resource=resource)
         self.queries.store.insert_metrics(self.queries.tenant, request.SerializeToString())
 
     def summaries(self, name):
@@ -59,6 +60,18 @@ async def test_memory_of_each_system_is_judged_by_its_own_states(hosts):
         "Host bsd uses 92% of its memory",
         "Host windows uses 93.75% of its memory",
     ]
+
+
+async def test_alert_has_the_environment_of_its_host(hosts):
+    for host, environment in {"a": "staging", "b": ""}.items():
+        hosts.send(host, "memory.usage", {"used": 15, "free": 1}, environment=environment)
+        hosts.send(host, "filesystem.usage", {"used": 95, "free": 5}, environment=environment, mountpoint="/")
+    await hosts.evaluate(0, 6)
+
+    for name in ("HostMemoryHigh", "HostDiskSpaceLow"):
+        labels = [alert.labels for alert in hosts.alerts(name)]
+        assert {own["instance"]: own.get("environment") for own in labels} == {"a": "staging", "b": None}
+        assert all("spanhouse_environment" not in own for own in labels)
 
 
 async def test_shared_memory_does_not_hide_a_full_host(hosts):

@@ -136,14 +136,14 @@ def _translate(grammar: Grammar, text: str) -> str:
     has_only_numbers = all(token.kind != "name" for token in tokens.rest)
     while (token := tokens.next).kind != "end":
         word = token.text.lower()
-        if len(calls) > _MAX_CALLS:
-            raise token.error(f"at most {_MAX_CALLS} range functions")
         if word in ("{", "[", "|", "$", "@", LOG_RANGE):
             raise token.error("a range function of LogQL", hint=token.hint or _COUNT_HINT)
         if word == "offset":
             raise token.error("an operator", hint="write offset directly after a range such as [5m]")
         has_arguments = tokens.after_next.text == "("
         if word in RANGE_FUNCTIONS and has_arguments:
+            if len(calls) == _MAX_CALLS:
+                raise token.error(f"at most {_MAX_CALLS} range functions")
             grammar.range_call()
             end = text.rindex(")", 0, tokens.next.position) + 1
             calls[len(parts)] = text[token.position : end].encode(errors="replace")

@@ -158,7 +158,7 @@ class Subscriptions:
     async def _evaluate(self, tenant: str, subscription: SubscriptionParameters) -> Response:
         """Run an instant query with the limits of a request. Raises Problem for an error in the query."""
         operations, parameters = self.operations, QueryParameters.model_validate({"query": subscription.query})
-        parameters = parameters.select_environment(subscription.environment)
+        parameters = parameters.select_environment(subscription.selected_environment)
         queries = TenantQueries(operations.store, tenant, operations.settings, operations.cache, rank=Rank.SUBSCRIPTION)
         # The time limit begins with the turn, so a subscription that falls behind skips evaluations and does not fail.
         async with self.evaluations.take(tenant), operations.turns.take(tenant, Rank.SUBSCRIPTION):

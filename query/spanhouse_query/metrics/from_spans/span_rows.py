@@ -67,31 +67,34 @@ async def select_span_rows(
 ) -> SpanRows:
     naming = [matchers for matchers in alternatives if any(map(names_span, matchers))]
     if not metric.is_reserved and not naming:
-        return _select_stored_rows(metric, alternatives)
+        return _select_stored_rows(context.reader, metric, alternatives)
     roles = await read_roles(context.reader, time_range, may_be_old=context.is_repeated)
     for matchers in naming:
         await _warn_of_rare_names(context.reader, matchers, roles.over_budget)
     if not metric.is_reserved:
-        return _select_stored_rows(metric, alternatives)
+        return _select_stored_rows(context.reader, metric, alternatives)
     await _warn_of_unknown_environments(context, alternatives, time_range)
-    service = find_only_service(alternatives)
+    service, environment = find_only_service(alternatives), context.reader.environment
     if metric.is_of_requests:
         counts_repeated = all(map(selects_repeated, alternatives))
-        view = RequestView(roles, service=service, counts_repeated=counts_repeated)
+        view = RequestView(roles, service=service, environment=environment, counts_repeated=counts_repeated)
         has_regex = any(_names_regex_route(matcher) for matchers in alternatives for matcher in matchers)
         labels = _REQUEST_LABELS | {"request": _NAME_WITH_REGEX} if has_regex else _REQUEST_LABELS
         return SpanRows(view, labels, f"r.entry AND {IS_NO_CHECK}")
     # The spans of a sidecar keep its name, unless the selector names the workload for which it stands.
     shows_sidecars = not roles.stand_ins(service or "")
-    view = RequestView(roles, service=service, shows_sidecars=shows_sidecars, times_streams=True)
+    view = RequestView(
+        roles, service=service, environment=environment, shows_sidecars=shows_sidecars, times_streams=True
+    )
     return SpanRows(view, _SPAN_LABELS)
 
 
-def _select_stored_rows(metric: SpanMetric, alternatives: Alternatives) -> SpanRows:
+def _select_stored_rows(reader: Reader, metric: SpanMetric, alternatives: Alternatives) -> SpanRows:
+    where = "r.environment != ''" if reader.environment else "true"  # the reader hides the other environments
     if not metric.is_of_connector:
-        return SpanRows(None, _TEMPO_LABELS)
+        return SpanRows(None, _TEMPO_LABELS, where)
     environments = sorted(list_optional_labels(metric, alternatives).intersection(ENVIRONMENT_LABELS))
-    return SpanRows(None, _CONNECTOR_LABELS | dict.fromkeys(environments, "r.environment"))
+    return SpanRows(None, _CONNECTOR_LABELS | dict.fromkeys(environments, "r.environment"), where)
 
 
 def names_span(matcher: Matcher) -> bool:

@@ -158,6 +158,7 @@ export function draftsOfAnalysis(panel: Partial<PanelOf<"analyze">>, environment
       ...NEW_RULE,
       name: measureTitle(measure) + (group_by ? ` by ${group_by}` : ""),
       measure: "promql",
+      environment,
       query: `spanhouse_analyze{${matchers.join(", ")}}`,
       unit: gaugeUnit(measure),
     };
