@@ -27,7 +27,7 @@ ENDPOINTS = [
         environments,
         "Environments and teams of the services",
         has_environments=False,
-        signals=("traces", "logs"),
+        signals=("traces", "logs", "metrics"),
     ),
     _read("GET /latency", latency, "Latency percentiles over time"),
     _read("GET /latency/heatmap", heatmap, "Latency heat map: numbers of spans by duration and time"),
