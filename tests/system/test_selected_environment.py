@@ -106,7 +106,15 @@ WITHOUT_DATA = {
 }
 # The first depend on the moment of a request, or on its work. A series has the same labels whatever is selected, so it
 # gets the last one when another environment sends it too.
-VOLATILE = {"meta", "stats", "cursor", "inspectedBytes", "inspectedSpans", "deployment_environment_name"}
+VOLATILE = {
+    "meta",
+    "stats",
+    "cursor",
+    "unsettled_traces",
+    "inspectedBytes",
+    "inspectedSpans",
+    "deployment_environment_name",
+}
 
 
 def send(server, client, environment, slowness, services):
