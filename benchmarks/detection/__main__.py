@@ -5,6 +5,7 @@
 cases       replays model-labelled outages and harmless changes. The hour around them is sent as OTLP.
 later       replays ten cases that were written after the rules.
 unseen      replays cases from public incident reports, each with its own tenant, history, weekday and hour.
+first-try   replays more such cases, to which the rules were not adjusted.
 week        replays a healthy week after three of history, with office hours, holidays, batches, previews and bots.
             Alerts for missing telemetry and for entry services that vanish are expected, and counted separately.
 recordings  replays the looped baselines of recorded programs, after an hour of history.
@@ -33,6 +34,7 @@ from benchmarks.detection.cases import HARMLESS, LATER, LIVE, OUTAGES
 from benchmarks.detection.dataset import ORIGIN_IN_DAY, Target, fill, past_origin, split_into_days
 from benchmarks.detection.events import HISTORY
 from benchmarks.detection.fidelity import MORE_CASES, check_rollups
+from benchmarks.detection.first_try import FIRST_TRY
 from benchmarks.detection.live import run_live
 from benchmarks.detection.model import DAY, HOUR, WEEK, Case
 from benchmarks.detection.recordings import find_baselines, send_loop
@@ -51,7 +53,7 @@ from benchmarks.detection.scoring import (
 from benchmarks.detection.unseen import UNSEEN
 from benchmarks.detection.week import healthy_systems
 
-_PARTS = ("cases", "later", "unseen", "week", "recordings", "live", "check")
+_PARTS = ("cases", "later", "unseen", "first-try", "week", "recordings", "live", "check")
 _EXCUSES = tuple(excuse.name for excuse in EXCUSES)
 _BEFORE = range(-HOUR, 0)
 # The longest outages last four hours. They are replayed in one piece, in which the rules keep their state.
@@ -202,8 +204,9 @@ def main() -> None:
         if part in ("cases", "later"):
             cases = select(LATER if part == "later" else (*OUTAGES, *HARMLESS))
             _report(_measure_cases(target, cases, options.weekday), shows_alerts=options.alerts)
-        elif part == "unseen":
-            _report(_measure_unseen(target, select(UNSEEN)), shows_alerts=options.alerts)
+        elif part in ("unseen", "first-try"):
+            cases = select(UNSEEN if part == "unseen" else FIRST_TRY)
+            _report(_measure_unseen(target, cases), shows_alerts=options.alerts)
         elif part == "week":
             systems, first = select(healthy_systems(options.services)), _WEEKDAYS.index(options.first_day)
             days = range(len(_WEEKDAYS))[first : first + options.days]

@@ -13,6 +13,7 @@ from anyio import to_thread
 from grpc import aio
 from prometheus_client import CollectorRegistry
 from spanhouse_collector import Collector, CollectorConfig
+from spanhouse_collector.corrections.job import Corrections
 from spanhouse_storage import DataDirectory, Store
 
 from tests.collector.event_loop_monitor import assert_responsive
@@ -89,11 +90,13 @@ def data(tmp_path):
 
 
 @pytest.fixture
-def start(data, store):
+def start(data, store, monkeypatch):
     """Return a function that starts a collector on the test's data directory: `async with start(max_body=...)`.
 
-    By default segments are sealed after 0.2 s, because tests wait for stored data.
+    By default segments are sealed after 0.2 s, because tests wait for stored data. Corrections are off, because they
+    would delete the copies of an earlier test while a later one counts rows.
     """
+    monkeypatch.setattr(Corrections, "is_due", lambda _: False)
 
     @asynccontextmanager
     async def start_collector(privacy=None, **config):

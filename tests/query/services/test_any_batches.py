@@ -4,7 +4,7 @@ import random
 import time
 
 import pytest
-from spanhouse_detection.measure.imports import is_importing, list_imported_minutes
+from spanhouse_detection.measure.imports import is_any_minute_imported, is_importing
 from spanhouse_query.store_access.reader import Reader
 
 from tests.query.edge_rollup import correct, create_corrections, create_rollup, run_step
@@ -123,5 +123,5 @@ def test_correction_of_old_minutes_is_no_import(service, tenant):
     reader_now = Reader(service.store, tenant, time.time_ns())
 
     assert service.store.rows(f"SELECT count() > 0 AS has_rows FROM arrivals WHERE tenant = '{tenant}'")[0]["has_rows"]
-    assert service.client.portal.call(list_imported_minutes, reader_now, 0) == []
+    assert not service.client.portal.call(is_any_minute_imported, reader_now, 0, 2**32)
     assert not service.client.portal.call(is_importing, reader_now, 0)
