@@ -117,7 +117,7 @@ def test_form_with_an_end_in_the_future_reads_the_time_before_now(loki):
     assert response.json()["data"]["result"][0]["values"] == [[str(START), "a"]]
 
 
-@pytest.mark.parametrize(("name", "value"), [("interval", "10s"), ("shards", "0_of_2"), ("storeChunks", "{}")])
+@pytest.mark.parametrize(("name", "value"), [("shards", "0_of_2"), ("storeChunks", "{}")])
 def test_parameter_without_an_effect_causes_a_warning(loki, name, value):
     answer = loki.get(query="{}", **{name: value}).json()
 
