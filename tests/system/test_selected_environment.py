@@ -35,12 +35,14 @@ PROMQL = [
     "sum(stock)",
     "sum(increase(sold_total[5m]))",
     "target_info",
+    "sum(orders)",
     "sum(rate(spanhouse_service_requests_total[5m]))",
     "sum(rate(spanhouse_service_calls_total[5m]))",
     "sum(rate(traces_spanmetrics_calls_total[5m]))",
     "sum(rate(traces_service_graph_request_total[5m]))",
     "sum(increase(logs_records_total[5m]))",
     'spanhouse_analyze{measure="count"}',
+    'spanhouse_analyze{measure="count", environment="staging"}',
 ]
 # The requests of a route, if its required parameters alone would not reach the data.
 REQUESTS = {
@@ -57,6 +59,7 @@ REQUESTS = {
     "/api/v1/important-traces": [{"reason": "pinned"}],
     "/api/v1/select/stacks": [{"q": None}],
     "/api/v1/services/{service}/health": [{"window": "1h"}],
+    "/api/v1/insights/overview": [{"at": START}],
     "/api/v1/explain": [{"from": END // SECOND - 300}],
     "/api/v1/metrics/query": [{}, {"metric": "sold"}],
     "/api/v1/metrics/query_range": [{"group_by": "owner"}],
@@ -82,7 +85,7 @@ REQUESTS = {
 }
 EXCEPTIONS = {
     "what is opened by its id stays whole": r".*/traces/(\{trace_id\}.*|compare)|.*/logs/\{id\}/context",
-    "it lists what can be selected": r"/api/v1/environments",
+    "it lists what can be selected; see tests/query/services": r"/api/v1/environments",
     "an incident, an objective or a host has its own environment": r"/api/v1/(incidents|slos|nodes|agents)/\{\w+\}",
     "checks have no environment": r"/api/v1/checks.*|/public/.*",
     "it is the report that was sent": r"/api/v1/weekly-report",
@@ -102,7 +105,7 @@ EXCEPTIONS = {
 # The shop has nothing that these routes would show differently for staging.
 WITHOUT_DATA = {
     *("/api/v1/services/{service}/call-targets", "/api/v1/services/{service}/pods", "/api/v1/select/stacks"),
-    *("/api/v1/metrics/promql", "/api/v1/insights/overview", "/loki/api/v1/labels", "/loki/api/v1/label"),
+    *("/api/v1/metrics/promql", "/loki/api/v1/labels", "/loki/api/v1/label"),
 }
 # The first depend on the moment of a request, or on its work. A series has the same labels whatever is selected, so it
 # gets the last one when another environment sends it too.
@@ -142,12 +145,18 @@ def send(server, client, environment, slowness, services):
             records.append(record(f"sold in {environment}", at=start, span=answer, attributes=attributes))
         server.export(request(spans, version=f"{environment} {half}", environment=environment))
         server.export(logs_request(dict.fromkeys(("cart", *services), records), resource=resource))
+    # Insights only examine hours that have ended.
+    server.export(
+        request({environment: [span("GET /", kind=SERVER, start=START - 120 * MINUTE)]}, environment=environment)
+    )
     client.put(f"/api/v1/traces/{page.trace_id.hex()}/pin", json={}).raise_for_status()
     times = range(START, END, 30 * SECOND)
     levels = [number(slowness, attributes, at=at) for at in times]
     sums = [number(slowness * index, at=at, started=START) for index, at in enumerate(times)]
     metrics = [gauge("stock", *levels, unit=""), gauge(environment, *levels), counter("sold", *sums, unit="")]
     server.export(metrics_request({"cart": metrics}, resource=resource))
+    labeled = [number(slowness, {"deployment_environment_name": environment}, at=at) for at in times]
+    server.export(metrics_request({"gateway": [gauge("orders", *labeled, unit="")]}))
 
 
 def wait_for_map(client, requests):

@@ -26,7 +26,7 @@ END = (NOW // MINUTE - 1) * MINUTE
 RANGE = f"from={END - 60 * MINUTE}&to={END}"
 ORDINARY = [f"payments-indexer-for-northern-warehouses-{number:03}" for number in range(300)]
 ENVIRONMENT = "deployment.environment.name"
-OTHER_PAGES = ("Dashboards", "Metrics", "Insights", "Hosts")
+OTHER_PAGES = ("Dashboards", "Metrics", "Insights", "Hosts", "Alert rules")
 BOTH_HOURS = range(-119, 0, 2)
 
 

@@ -11,6 +11,7 @@ from anyio import to_thread
 from spanhouse_query.interface.metric_sources import AGENT_JOB
 from spanhouse_query.interface.tenant_data import Reader
 from spanhouse_runtime.units import HOUR_MS, MINUTE_MS, ceil_div
+from spanhouse_storage.semantics.span_columns import ENVIRONMENT_SQL
 
 from spanhouse_alerting.analysis import growth
 from spanhouse_alerting.analysis.growth import Growth, find_growth, hours_until_full
@@ -43,7 +44,7 @@ def _used_share(value: str, opposite: str, mean: str) -> str:
 _SERIES = f"""
 WITH {IDENTITY}, sender = '{AGENT_JOB}' AS is_agent, if(is_agent, origin['service.instance.id'], machine) AS node
 SELECT
-    series, instance, origin['host.name'] AS host, is_agent,
+    series, instance, origin['host.name'] AS host, environment, is_agent,
     {" OR ".join(source.sql for source in _FREE)} AS is_free,
     {" OR ".join(source.sql for source in _TOTAL)} AS is_total,
     {", ".join(f"{source.sql} AS is_{name}" for name, source in _MEMORY_PARTS.items())},
@@ -59,7 +60,10 @@ FROM
     SELECT series, metric, resource_id, scope_name, service AS resource_service, attributes AS labels
     FROM metric_series WHERE tenant = {{tenant:String}} AND metric IN {{metrics:Array(String)}}
 ) AS s
-LEFT JOIN (SELECT id, attributes AS origin FROM resources WHERE tenant = {{tenant:String}}) AS r ON r.id = s.resource_id
+LEFT JOIN
+(
+    SELECT id, attributes AS origin, {ENVIRONMENT_SQL} AS environment FROM resources WHERE tenant = {{tenant:String}}
+) AS r ON r.id = s.resource_id
 WHERE node != '' AND cityHash64(node) % {{batches:UInt32}} = {{batch:UInt32}}
     AND if(is_agent, metric IN {_SHARE_METRICS}, is_free OR is_total OR is_memory_share OR is_memory_limit
         OR is_memory_available)
@@ -97,11 +101,11 @@ GROUP BY space
 HAVING 1 - max(high) < {growth.REACH} * (max(high) - min(low))
 """
 _SHARES = f"""
-SELECT space, argMax(name, at), argMax(share, at)
+SELECT space, argMax(name, at), argMax(host_environment, at), argMax(share, at)
 FROM
 (
     SELECT
-        space, any(host) AS name, max(last).1 AS at,
+        space, any(host) AS name, max(environment) AS host_environment, max(last).1 AS at,
         if(any(is_agent), max(last).2, {_used_share("last.2", "last.2", "last.2")}) AS share
     FROM
     (
@@ -135,6 +139,7 @@ class HostForecast:
 
     space: Space
     host: str
+    environment: str
     seconds: int
 
     @property
@@ -147,6 +152,7 @@ class HostForecast:
             "host": self.host or space.instance,
             "host_name": self.host,
             "mountpoint": space.mountpoint,
+            "environment": self.environment,
         }
         return {key: name for key, name in names.items() if name}
 
@@ -186,10 +192,10 @@ async def read_host_forecasts(reader: Reader, growths: Mapping[Space, list[Growt
 
     def forecast() -> list[HostForecast]:
         forecasts = []
-        for names, host, share in map(orjson.loads, lines):
+        for names, host, environment, share in map(orjson.loads, lines):
             space = Space(*names)
             if math.isfinite(hours := hours_until_full(growths.get(space, ()), share)):
-                forecasts.append(HostForecast(space, host, round(hours * 3600)))
+                forecasts.append(HostForecast(space, host, environment, round(hours * 3600)))
         # Targets that share an address get one series, with the earliest forecast.
         earliest: dict[Space, HostForecast] = {}
         for item in sorted(forecasts, key=lambda item: (item.seconds, item.space)):

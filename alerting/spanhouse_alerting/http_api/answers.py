@@ -247,7 +247,7 @@ class RuleAnswer(Answer):
     health: Health = Field(description="unknown: not evaluated yet.")
     error: str | None
     warnings: list[str] = Field([], description="Why it may miss what it is meant to find.")
-    value: float | None
+    value: float | None = Field(description="The nearest to the threshold in any environment; null if one is selected.")
     nearness: float | None = Field(description="Value divided by the threshold.")
     confidence: float | None = Field(description="Nearness, but at most 1, and 0 if the rule finds no data.")
     firing: int = Field(description="Number of firing alerts.")

@@ -13,6 +13,7 @@ from starlette.responses import Response
 
 from spanhouse_alerting.delivery.message import format_time
 from spanhouse_alerting.http_api.rules import GroupState, RuleState, group_states
+from spanhouse_alerting.incidents.grouping import select_alerts
 from spanhouse_alerting.records.alert import Alert
 from spanhouse_alerting.service import Alerting
 
@@ -40,7 +41,7 @@ async def prometheus_rules(
     alerting: Alerting, context: RequestContext, parameters: PrometheusRulesParameters
 ) -> Response:
     tenant = context.reader.tenant
-    states = list(group_states(alerting, tenant, alerting.rule_groups(tenant)))
+    states = [state.seen_by(context.reader) for state in group_states(alerting, tenant, alerting.rule_groups(tenant))]
     return await to_thread.run_sync(_describe_groups, states, parameters)
 
 
@@ -67,7 +68,7 @@ def _describe_groups(states: Iterable[GroupState], parameters: PrometheusRulesPa
 
 
 async def prometheus_alerts(alerting: Alerting, context: RequestContext, parameters: NoParameters) -> Response:
-    alerts = alerting.state(context.reader.tenant)[Alert].values()
+    alerts = select_alerts(context.reader, alerting.state(context.reader.tenant)[Alert].values())
     active = [alert for alert in alerts if alert.group and alert.state != "resolved"]
     return await to_thread.run_sync(lambda: _success({"alerts": [*map(_alert, active)]}))
 

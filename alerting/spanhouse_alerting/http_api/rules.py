@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 from pydantic import Field, model_validator
 from spanhouse_query.interface.endpoints import Limit, ListMeta, Parameters, conflict, invalid_body, not_found
-from spanhouse_query.interface.tenant_data import RequestContext
+from spanhouse_query.interface.tenant_data import Reader, RequestContext
 from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_alerting.analysis.slo import BURN_CONDITIONS
@@ -21,6 +21,7 @@ from spanhouse_alerting.http_api.answers import ConfiguredGroupAnswer, RuleAnswe
 from spanhouse_alerting.http_api.editing import edits_configuration
 from spanhouse_alerting.http_api.rule_warnings import find_rule_warnings
 from spanhouse_alerting.http_api.text_limits import Annotations, Labels, LongText, ShortText
+from spanhouse_alerting.incidents.grouping import select_alerts
 from spanhouse_alerting.records.alert import BUILTIN, Alert, severity_of
 from spanhouse_alerting.routing.router import named_receivers
 from spanhouse_alerting.rules import builtin_groups
@@ -45,6 +46,11 @@ class RuleState(NamedTuple):
     status: RuleStatus | None
     alerts: list[Alert]
 
+    def seen_by(self, reader: Reader) -> RuleState:
+        """Return the state in the reader's environment. It has no value, which may be that of any environment."""
+        status = self.status and replace(self.status, value=None, nearness=None)
+        return self._replace(status=status, alerts=select_alerts(reader, self.alerts))
+
 
 class GroupState(NamedTuple):
     key: str
@@ -55,6 +61,9 @@ class GroupState(NamedTuple):
     @property
     def source(self) -> str:
         return self.key.removesuffix(f";{self.group.name}")
+
+    def seen_by(self, reader: Reader) -> GroupState:
+        return self._replace(rules=[rule.seen_by(reader) for rule in self.rules]) if reader.environment else self
 
 
 class RulesParameters(Parameters):
@@ -108,12 +117,12 @@ async def list_rules(alerting: Alerting, context: RequestContext, parameters: Ru
         is_named = search in state.group.name.casefold()
         rules = [rule for rule in state.rules if is_named or search in _searched_text(state, rule.rule)]
         if (rules or is_named) and total < parameters.limit:
-            visible = state._replace(rules=rules[: parameters.limit - total])
+            visible = state._replace(rules=rules[: parameters.limit - total]).seen_by(context.reader)
             answers.append(_group_answer(alerting, tenant, visible, stored.get(state.key), state.key in behind))
         total += len(rules)
     listed = [rule for group in answers for rule in group.rules]
     groups = alerting.rule_groups(tenant).values()
-    warnings = await find_rule_warnings(context, {rule.expr for rule in listed}, groups)
+    warnings = await find_rule_warnings(context.unfiltered, {rule.expr for rule in listed}, groups)
     for rule in listed:
         rule.warnings.extend(warnings.get(rule.expr, ()))
     return RulesAnswer(groups=answers, meta=ListMeta(total=total, truncated=total > parameters.limit))

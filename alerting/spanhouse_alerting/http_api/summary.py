@@ -14,7 +14,7 @@ from spanhouse_query.interface.tenant_data import Reader, RequestContext
 from spanhouse_alerting.http_api.answers import FailingReceiver, HealthAnswer, SummaryAnswer
 from spanhouse_alerting.http_api.handling import find_acknowledged, find_silenced
 from spanhouse_alerting.http_api.notifications import failed_attempts
-from spanhouse_alerting.incidents.grouping import environments_of
+from spanhouse_alerting.incidents.grouping import environments_of, select_alerts
 from spanhouse_alerting.incidents.incident import Incident, find_unlisted, nodes_of
 from spanhouse_alerting.incidents.request import IncidentRequest
 from spanhouse_alerting.receivers.stored_receiver import StoredReceiver
@@ -76,7 +76,7 @@ def _summarize(health: HealthAnswer, can_write: bool, reader: Reader, snapshot: 
         if not (find_acknowledged(snapshot, incident) or find_silenced(snapshot, incident))
     ]
     firing = [alert for alert in state[Alert].values() if alert.state == "firing"]
-    firing = [alert for alert in firing if reader.shows(environments_of([alert]))]
+    firing = select_alerts(reader, firing)
     firing.sort(key=lambda alert: SEVERITIES.index(alert.severity))  # so that the highest one of a node counts
     return SummaryAnswer(
         **dict(health),

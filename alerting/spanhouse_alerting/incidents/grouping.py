@@ -6,6 +6,8 @@ from functools import cache
 from itertools import chain
 from typing import NamedTuple
 
+from spanhouse_query.interface.tenant_data import Reader
+
 from spanhouse_alerting.incidents.call_graph import Call, CallGraph, Reachability, Symptom, symptom_of
 from spanhouse_alerting.incidents.incident import nodes_of
 from spanhouse_alerting.records.alert import Alert
@@ -26,6 +28,11 @@ def environments_of(alerts: Iterable[Alert]) -> set[str]:
         series = alert.coverage.series if alert.coverage else ()
         names |= {labels.get("environment", "") for labels in (alert.all_labels, *series)}
     return names - {""}
+
+
+def select_alerts(reader: Reader, alerts: Iterable[Alert]) -> list[Alert]:
+    """Return the alerts of the reader's environment, and those without one."""
+    return [alert for alert in alerts if not reader.environment or reader.shows(environments_of([alert]))]
 
 
 def are_apart(environments: Set[str], others: Set[str]) -> bool:

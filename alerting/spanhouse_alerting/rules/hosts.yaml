@@ -15,8 +15,9 @@ groups:
       type: resource-exhaustion
       <<: &host
         instance: "{{ or $labels.instance $labels.host_name }}"
-        environment: "{{ or $labels.environment $labels.spanhouse_environment }}"
-        spanhouse_environment: ""
+        <<: &environment
+          environment: "{{ or $labels.environment $labels.spanhouse_environment }}"
+          spanhouse_environment: ""
     annotations:
       summary: >-
         ${Host} uses {{ $value | humanizePercentage }} of its CPU
@@ -142,10 +143,13 @@ groups:
   # The agent decides what is unexpected. A machine that was restarted at once has only one point with 1.
   # The longer window keeps the final 0 visible, which ends the alert.
   - alert: VirtualMachineFailed
-    expr: max_over_time(vm_failed[5m]) == 1 or last_over_time(vm_failed[15m]) == 1
+    expr: |
+      max_over_time(vm_failed{spanhouse_environment=~".*"}[5m]) == 1
+      or last_over_time(vm_failed{spanhouse_environment=~".*"}[15m]) == 1
     labels:
       severity: error
       type: errors
+      <<: *environment
     annotations:
       summary: >-
         Virtual machine {{ $labels.vm_name }} on host {{ $labels.host }} stopped unexpectedly ({{ $labels.reason }})
@@ -154,14 +158,15 @@ groups:
   # The alert does not have it as a label, so that it continues when the reason changes. See also SpanhouseDown.
   - alert: ScrapeTargetDown
     expr: |
-      topk without (scrape_error) (1, timestamp(scrape_failed)) * 0
-        and ignoring (scrape_error) up{job!="spanhouse"} == 0
-      or ignoring (scrape_error) up{job!="spanhouse"} == 0
+      topk without (scrape_error) (1, timestamp(scrape_failed{spanhouse_environment=~".*"})) * 0
+        and ignoring (scrape_error) up{job!="spanhouse", spanhouse_environment=~".*"} == 0
+      or ignoring (scrape_error) up{job!="spanhouse", spanhouse_environment=~".*"} == 0
     for: 2m
     labels:
       severity: warning
       type: errors
       scrape_error: ""
+      <<: *environment
     annotations:
       summary: >-
         Target {{ $labels.instance }} of job {{ $labels.job }}

@@ -7,12 +7,18 @@ and `log_counts_1m`, the points of metrics, and the rollups of calls, which are 
 from clickhouse_connect.driver.client import Client
 
 from spanhouse_storage.cluster.layout import Layout
-from spanhouse_storage.semantics.span_columns import ENVIRONMENT_SQL
+from spanhouse_storage.semantics.conventions import ENVIRONMENT
+from spanhouse_storage.semantics.metric_units import RECORDED
+from spanhouse_storage.semantics.span_columns import ENVIRONMENT_SQL, first_attribute
 from spanhouse_storage.sql import identifier, literal
 
 # The views for other tools name the column `Tenant`.
 _COLUMNS = "SELECT table, name FROM system.columns WHERE database = currentDatabase() AND lower(name) = 'tenant'"
+# A series can name its environment in a label too. Only rules are known to mean this by `environment`.
+_LABELS = [*ENVIRONMENT, *(key.replace(".", "_") for key in ENVIRONMENT)]
+_RECORDED_LABELS = ["environment", "spanhouse_environment", *_LABELS]
 _ENVIRONMENTS = {
+    "metric_series": f"if(unit = {literal(RECORDED)}, {first_attribute(_RECORDED_LABELS)}, {first_attribute(_LABELS)})",
     **dict.fromkeys(("resources", "log_resources"), ENVIRONMENT_SQL),
     **dict.fromkeys(("red_1m", "red_1h", "red_1d"), "environment"),
 }
@@ -49,9 +55,9 @@ class TenantFilter:
     def _condition(self, table: str, tenant: str, environment: str | None) -> str:
         condition = f"{identifier(self._columns[table])} = {literal(tenant)}"
         if environment and table in _ENVIRONMENTS:
-            return f"{condition} AND {_ENVIRONMENTS[table]} IN ('', {literal(environment)})"
+            condition += f" AND {_ENVIRONMENTS[table]} IN ('', {literal(environment)})"
         if environment and (resources := _RESOURCES.get(table)):
             is_visible = self._condition(resources, tenant, environment)
             ids = f"SELECT id FROM {self._layout.local_table(resources)} WHERE {is_visible}"  # noqa: S608 - literals
-            return f"{condition} AND resource_id IN ({ids})"
+            condition += f" AND resource_id IN ({ids})"
         return condition

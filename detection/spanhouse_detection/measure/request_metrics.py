@@ -75,7 +75,7 @@ async def _list_senders(reader: Reader, since: int) -> frozenset[tuple[str, str]
 
 async def _read_after_writes(reader: Reader, table: str, sql: str, **parameters: Any) -> list[dict[str, Any]]:
     """Unlike `cached_rows`, this runs no statement each minute while the embedded engine is idle."""
-    writes, load = reader.store.write_count(table), partial(reader.rows, sql, parameters)
+    writes, load = reader.store.write_count(table, *reader.cache.filter_tables), partial(reader.rows, sql, parameters)
     return await reader.cache.read((sql, repr(parameters)), load, version=reader.now if writes is None else writes)
 
 

@@ -26,7 +26,6 @@ ENDPOINTS = [
         "GET /environments",
         environments,
         "Environments and teams of the services",
-        has_environments=False,
         signals=("traces", "logs", "metrics"),
     ),
     _read("GET /latency", latency, "Latency percentiles over time"),

@@ -41,7 +41,7 @@ class EnvironmentsAnswer(BaseModel):
     """The environments and teams that have sent data since the start of the range."""
 
     environments: list[str] = Field(description="The values for the parameter `environment`, sorted.")
-    teams: list[str] = Field(description="The values for the parameter `team`, sorted.")
+    teams: list[str] = Field(description="The values for the parameter `team` in the selected environment, sorted.")
     silent: list[SilentEnvironment] = Field(
         description="Those whose last data arrived in the range, while another went on for at least five minutes."
     )
@@ -53,11 +53,13 @@ async def environments(context: RequestContext, parameters: RangeParameters) -> 
     services = (await context.reader.fetch_node_names()).services - {AGENT_SERVICE}
     owners = [owner for name, owner in senders.items() if name in services]
     since = max(0, parameters.range.start // HOUR_NS - 1) * HOUR_NS // MILLISECOND_NS  # rounded for the cache
-    rows = await context.reader.cached_rows([facts_of("resources"), facts_of("log_resources")], _NAMES_SQL, since=since)
+    reader = context.reader.unfiltered
+    rows = await reader.cached_rows([facts_of("resources"), facts_of("log_resources")], _NAMES_SQL, since=since)
     names = sorted({row["environment"] for row in rows})
+    silent = await _find_silent(reader, parameters.range) if names else []
     return EnvironmentsAnswer(
         environments=names,
-        silent=await _find_silent(context.reader, parameters.range) if names else [],
+        silent=[item for item in silent if context.reader.shows([item.environment])],
         teams=list_teams(owners),
         meta=await context.reader.meta(),
     )

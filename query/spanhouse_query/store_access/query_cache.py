@@ -86,6 +86,7 @@ class TenantCache:
     build on earlier ones, and results that are cached only if they are complete.
 
     scope: the tenant, and whatever else all its entries depend on. now: in unix nanoseconds. lag: see `QueryCache.put`.
+    filter_tables: those that decide which rows of any table are visible.
     """
 
     shared: QueryCache
@@ -93,6 +94,7 @@ class TenantCache:
     scope: Hashable
     now: int
     lag: float = 0
+    filter_tables: Sequence[str] = ()
 
     async def read[T](
         self, key: Hashable, load: Callable[[], Awaitable[T]], *, tables: Sequence[str] = (), version: Hashable = None
@@ -104,7 +106,7 @@ class TenantCache:
         version: a value that changes with the data. The default is the write count of `tables`, which a server lacks.
         """
         if version is None and tables:
-            version = self.store.write_count(*tables)
+            version = self.store.write_count(*tables, *self.filter_tables)
         if version is None:
             return await load()
         if tables:

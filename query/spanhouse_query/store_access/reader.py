@@ -301,7 +301,8 @@ class Reader:
         lag = MAX_REPLICA_DELAY if store.layout.is_cluster else 0
         # `promote` changes the engine, and then adds old rows that no version of an entry reflects.
         scope = self.tenant, self.environment, store.inserter, store.history_since, self._deletions
-        return TenantCache(self._cache, store, scope, self.now, lag)
+        filter_tables = [facts_of("resources"), facts_of("log_resources")] if self.environment else []
+        return TenantCache(self._cache, store, scope, self.now, lag, filter_tables)
 
     @property
     def size_cutoff(self) -> int:

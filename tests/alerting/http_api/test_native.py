@@ -393,6 +393,8 @@ def test_environment_selects_its_alerts_and_incidents_and_those_without_one(api)
         incident(api, "own", environments=("staging",)),
         incident(api, "other", environments=("production",)),
         incident(api, "disk"),
+        notification(api, "disk"),
+        notification(api, "other", alerts=(api.alert("Other", labels={"environment": "production"}),)),
     )
 
     alerts, incidents = (api.get(f"/api/v1/{name}", {"environment": "staging"}) for name in ("alerts", "incidents"))
@@ -401,6 +403,9 @@ def test_environment_selects_its_alerts_and_incidents_and_those_without_one(api)
     assert sorted(column(incidents, "incidents", "id")) == ["disk", "own"]
     summary = api.get("/api/v1/alerts/summary", {"environment": "staging"})
     assert (summary["firing"], sum(summary["incidents"].values())) == (3, 2)
+    assert column(api.get("/api/v1/notifications", {"environment": "staging"}), "notifications", "id") == ["disk"]
+    firing = api.get("/alertmanager/api/v2/alerts", {"environment": "staging"})
+    assert sorted(alert["labels"]["alertname"] for alert in firing) == ["Disk", "OfService", "Own"]
 
 
 def test_summary_rates_nodes_by_environment(api):

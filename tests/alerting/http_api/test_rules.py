@@ -25,6 +25,24 @@ def replay(api, expr, *, status=200, **keys):
     return end - HOUR, api.post(REPLAY, {"group": group, "from": end - HOUR, "to": end} | keys, status=status)
 
 
+def test_rules_have_only_the_alerts_of_the_selected_environment(api):
+    put(api, "shop", HIGH | {"labels": {"environment": "staging"}})
+    api.step()
+    api.advance(MINUTE)
+    api.step()
+
+    def read_state(environment):
+        selection = {"environment": environment}
+        ((rule,),) = (group["rules"] for group in api.get(RULES, selection)["groups"])
+        (group,) = api.get("/prometheus/api/v1/rules", selection)["data"]["groups"]
+        alerts = api.get("/prometheus/api/v1/alerts", selection)["data"]["alerts"]
+        return rule["firing"], rule["value"], group["rules"][0]["state"], len(alerts)
+
+    assert read_state("") == (1, 3, "firing", 1)
+    assert read_state("staging") == (1, None, "firing", 1)
+    assert read_state("production") == (0, None, "inactive", 0)
+
+
 def test_stored_group_is_evaluated_until_it_is_paused_and_deleted(api):
     def listed_group():
         return next(iter(api.get(RULES)["groups"]), None)

@@ -43,7 +43,7 @@ def network(shared_store):
         report = partial(network.report, ago=age * HOUR)
         upgrade = {"service.version": "1" if age > 20 else "2"}
         report("db", disks={"/": 0.4, "/data": 0.712 - 0.002 * age}, memory=0.5, resource=upgrade)
-        report("web", memory=0.7 - 0.005 * age)
+        report("web", memory=0.7 - 0.005 * age, resource={"deployment.environment.name": "staging"})
         report("logs", disks={"/": 0.85 - 0.01 * (age % 24)})
         if age < 30:
             report("new", memory=0.7 - 0.01 * age)
@@ -68,6 +68,16 @@ def test_rule_names_what_will_be_full(network, name, host, summary):
     (labels,) = result.labels
     assert expand_rule_template(RULES[name].annotations["summary"], labels, result.values[0, 0]) == summary
     assert nodes_of(labels) == (host,)
+
+
+def test_recorded_forecasts_of_another_environment_are_hidden(network):
+    def read_hosts(environment):
+        queries = TenantQueries(network.store, network.tenant, environment=environment)
+        result = anyio.run(evaluate_expression, queries, "host_seconds_until_full", Steps.at(NOON), NOON + 10_000)
+        return {labels["host"]: labels.get("environment") for labels in result.labels}
+
+    assert read_hosts("production") == {"db.example": None}
+    assert read_hosts("staging") == {"db.example": None, "web.example": "staging"}
 
 
 def test_nodes_have_their_forecasts(network):

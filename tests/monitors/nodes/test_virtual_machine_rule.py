@@ -15,6 +15,7 @@ from tests.support.polling import MAX_SECONDS
 pytestmark = pytest.mark.slow
 
 AGENT = {"service.name": "spanhouse-agent", "service.instance.id": "id-1", "host.name": "kvm-1"}
+AGENT["deployment.environment.name"] = "staging"
 RUNNING, SHUT_DOWN, CRASHED = ({"state.state": state, "state.reason": why} for state, why in ((1, 1), (5, 1), (5, 3)))
 
 
@@ -37,5 +38,6 @@ def test_crash_between_two_evaluations_fires_for_five_minutes(shared_store, tmp_
         return [alert.annotations["summary"] for alert in alerts if alert.state == "firing"]
 
     assert firing(1) == ["Virtual machine {{ db }} on host kvm-1 stopped unexpectedly (crashed)"]
+    assert [alert.labels["environment"] for alert in scenario.alerts("VirtualMachineFailed")] == ["staging"]
     assert firing(5) != []
     assert firing(7) == []

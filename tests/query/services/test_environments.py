@@ -98,6 +98,18 @@ def test_environment_is_silent_while_another_goes_on(service, tenant):
     (silent,) = service.get("/api/v1/environments", RANGE, tenant=tenant)["silent"]
 
     assert (silent["environment"], int(silent["last_seen"]) // SECOND) == ("preview", START // SECOND + 60)
+    assert service.get("/api/v1/environments", RANGE | {"environment": "staging"}, tenant=tenant)["silent"] == []
+
+
+def test_teams_are_those_of_the_selected_environment(service, tenant):
+    for environment, team in {"production": "shop", "staging": "lab"}.items():
+        export = request({team: [failed_span(0, "KeyError", "no cart", "")]}, environment=environment)
+        export.resource_spans[0].resource.attributes.add(key="team").value.string_value = team
+        service.feed([export], tenant=tenant)
+
+    answer = service.get("/api/v1/environments", RANGE | {"environment": "production"}, tenant=tenant)
+
+    assert (answer["environments"], answer["teams"]) == (["production", "staging"], ["shop"])
 
 
 @pytest.mark.parametrize(("environment", "size"), [*SIZES.items(), ("", 3), ("test", 0)])

@@ -1393,7 +1393,7 @@ export type EnrolmentAnswer = {
 export type EnvironmentsAnswer = {
     /** The values for the parameter `environment`, sorted. */
     environments: string[];
-    /** The values for the parameter `team`, sorted. */
+    /** The values for the parameter `team` in the selected environment, sorted. */
     teams: string[];
     /** Those whose last data arrived in the range, while another went on for at least five minutes. */
     silent: SilentEnvironment[];
@@ -3976,6 +3976,7 @@ export type RuleAnswer = {
     error: string | null;
     /** Why it may miss what it is meant to find. */
     warnings: string[];
+    /** The nearest to the threshold in any environment; null if one is selected. */
     value: number | null;
     /** Value divided by the threshold. */
     nearness: number | null;

@@ -6,7 +6,6 @@ import { parameter, pathSegments } from "./location";
 
 /** These pages are about settings, or about things that have no environment. */
 const WITHOUT_ENVIRONMENT = new Set([
-  "rules",
   "checks",
   "report",
   "start",

@@ -8,13 +8,14 @@ from typing import Literal
 from anyio import to_thread
 from pydantic import Field, RootModel
 from spanhouse_query.interface.endpoints import Parameters, invalid_body
-from spanhouse_query.interface.tenant_data import RequestContext
+from spanhouse_query.interface.tenant_data import Reader, RequestContext
 from spanhouse_runtime.regex import Regex, matches_whole
 from starlette.responses import Response
 
 from spanhouse_alerting.external_alerts import ExternalAlert, merge_external_alerts
 from spanhouse_alerting.http_api.alertmanager.adapter import LabelSet, Message, PostedTime, Time
 from spanhouse_alerting.http_api.alerts import MatchersText
+from spanhouse_alerting.incidents.grouping import select_alerts
 from spanhouse_alerting.notifier.destinations import Destinations
 from spanhouse_alerting.records.alert import Alert
 from spanhouse_alerting.records.matchers import matches, parse_matchers
@@ -179,14 +180,16 @@ def _accept(
 async def list_firing_alerts(
     alerting: Alerting, context: RequestContext, parameters: FiringAlertsParameters
 ) -> GettableAlerts:
-    return await _compute_current(alerting, context.reader.tenant, partial(_list_firing, parameters))
+    return await _compute_current(alerting, context.reader.tenant, partial(_list_firing, context.reader, parameters))
 
 
-def _list_firing(parameters: FiringAlertsParameters, router: Router, state: TenantState, now: int) -> GettableAlerts:
+def _list_firing(
+    reader: Reader, parameters: FiringAlertsParameters, router: Router, state: TenantState, now: int
+) -> GettableAlerts:
     receivers = parameters.select_receivers(router).keys()
     alerts = (
         alert
-        for alert in state[Alert].values()
+        for alert in select_alerts(reader, state[Alert].values())
         if alert.state == "firing"
         and any(map(parameters.includes_receiver, names := router.receivers_of(alert)))
         and not receivers.isdisjoint(names)
@@ -199,7 +202,8 @@ async def list_alert_groups(
 ) -> GettableGroups:
     tenant = context.reader.tenant
     destinations = alerting.config(tenant).destinations
-    groups, now = await _compute_current(alerting, tenant, partial(_select_groups, parameters)), alerting.clock()
+    groups = await _compute_current(alerting, tenant, partial(_select_groups, context.reader, parameters))
+    now = alerting.clock()
 
     def describe(group: AlertGroup, alerts: list[GettableAlert]) -> GettableGroup:
         return GettableGroup(
@@ -213,7 +217,7 @@ async def list_alert_groups(
 
 
 def _select_groups(
-    parameters: FiringAlertsParameters, router: Router, state: TenantState, now: int
+    reader: Reader, parameters: FiringAlertsParameters, router: Router, state: TenantState, now: int
 ) -> list[tuple[AlertGroup, list[GettableAlert]]]:
     receivers = parameters.select_receivers(router)
     return [
@@ -222,7 +226,7 @@ def _select_groups(
         if group.receiver in receivers
         and parameters.includes_receiver(group.receiver)
         and (parameters.muted or not group.route.muted_by(now))
-        and (alerts := _select(group.alerts, parameters, router, state, now))
+        and (alerts := _select(select_alerts(reader, group.alerts), parameters, router, state, now))
     ]
 
 
