@@ -74,6 +74,7 @@ class Pipeline:
             self._recent_requests_file.append,
             capacity=capacity,
             segment_age=segment_age,
+            is_unread=lambda: query_activity.is_unread(signal.name),
             metrics=self.metrics,
         )
         self._window = DeduplicationWindow(state_directory)

@@ -16,6 +16,8 @@ from spanhouse_runtime.unstored_data import Need, Unstored
 _JOB_WAIT_SECONDS, _JOB_MIN_AGE = 10.0, 5.0
 # After the start, data is stored without a reader, so pages and jobs do not wait.
 _EAGER_SECONDS = 60.0
+# After a query has waited for an insert, another one is likely to follow.
+_READ_SECONDS = 60.0
 # Between two inserts for a page that nobody operates, which loads data every three seconds.
 _PAGE_SECONDS = 5.0
 # The built-in rules store spans every 15 seconds. A page waits a little longer, so that it causes no further insert.
@@ -57,11 +59,16 @@ class QueryActivity:
         self._clock = clock
         self._open_pages = 0
         self._eager_until = clock() + _EAGER_SECONDS
+        self._read_until: dict[str, float] = {}  # by signal
         self._flows: dict[tuple[str, str | None], _Flow] = {}  # by signal and tenant
 
     @property
     def _is_eager(self) -> bool:
         return self._idle_segment_age is None or self._clock() < self._eager_until
+
+    def is_unread(self, signal: str) -> bool:
+        """Return whether no query has lately waited for an insert of a signal, so that larger ones delay nobody."""
+        return not self._is_eager and self._clock() >= self._read_until.get(signal, 0.0)
 
     def segment_age(self, signal: str, active_age: float, pause: float = 0.0) -> float:
         """Return for how many seconds data is collected if no query asks for it. This is at least `active_age`.
@@ -96,6 +103,9 @@ class QueryActivity:
         """Store the recent data that a query needs, wait at most `seconds` for this, and return what is left."""
         waits = {signal: 0.0 if self._follows_soon(signal, need) else seconds for signal in need.signals}
         results = await asyncio.gather(*(self._catch_up(signal, need, wait, None) for signal, wait in waits.items()))
+        for (signal, wait), result in zip(waits.items(), results, strict=True):
+            if wait and result.was_found:
+                self._read_until[signal] = self._clock() + _READ_SECONDS
         return Unstored.total(results)
 
     async def store_for_job(self, signals: Collection[str], tenant: str | None) -> None:

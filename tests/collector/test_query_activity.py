@@ -149,6 +149,20 @@ async def test_segments_collect_longer_after_the_first_minute(clock):
     assert activity.segment_age("traces", 20.0) == 20.0
 
 
+async def test_signal_is_unread_a_minute_after_a_query_has_waited_for_it(clock):
+    async def find_data(*_):
+        return Unstored(was_found=True)
+
+    activity = QueryActivity(find_data, 10.0, clock)
+    assert not activity.is_unread("traces")
+    clock.now += 61
+    await activity.store_for_job(["logs"], None)
+    await activity.store_for_query(Need(["traces"]), 1)
+    assert [activity.is_unread(signal) for signal in ("traces", "logs")] == [False, True]
+    clock.now += 61
+    assert activity.is_unread("traces")
+
+
 def test_segments_never_collect_longer_if_other_processes_answer_queries(clock):
     activity = QueryActivity(do_nothing, None, clock)
     clock.now += 1000

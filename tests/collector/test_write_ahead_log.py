@@ -10,7 +10,7 @@ from spanhouse_collector.admission.retry_after import DrainRate
 from spanhouse_collector.errors import RetryableError
 from spanhouse_collector.write_ahead_log import LogCapacity
 from spanhouse_collector.write_ahead_log.segment import OpenSegment
-from spanhouse_collector.write_ahead_log.writer import max_busy_size
+from spanhouse_collector.write_ahead_log.writer import max_grown_size
 
 from tests.collector.conftest import wait_until
 from tests.collector.fault_injection import fail_calls
@@ -66,9 +66,17 @@ async def test_age_does_not_seal_a_segment_while_others_wait(tmp_path):
     assert [segment.items for segment in await close_and_read(log)] == [1, 2]
 
 
+@pytest.mark.parametrize(("is_unread", "first_items"), [(False, 1), (True, 4)])
+async def test_segment_grows_while_no_query_waits_for_data(tmp_path, is_unread, first_items):
+    log = await open_log(tmp_path, is_unread=is_unread, segment_bytes=len(frame(request_body())))
+    for _ in range(5):
+        await write(log, frame(request_body()))
+    assert (await close_and_read(log))[0].items == first_items
+
+
 @pytest.mark.parametrize(("segment_mib", "busy_mib"), [(16, 32), (32, 64), (40, 64), (64, 64), (256, 256)])
 def test_segments_grow_to_64_mib_at_most(segment_mib, busy_mib):
-    assert max_busy_size(segment_mib << 20) == busy_mib << 20
+    assert max_grown_size(segment_mib << 20) == busy_mib << 20
 
 
 @pytest.mark.slow

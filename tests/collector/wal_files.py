@@ -13,7 +13,7 @@ from spanhouse_collector.write_ahead_log import LogCapacity, WriteAheadLog
 from spanhouse_collector.write_ahead_log.contents import Content
 
 
-async def open_log(directory, *, signal=TRACES, capacity=None, on_written=lambda keys: None, **config):
+async def open_log(directory, *, signal=TRACES, capacity=None, on_written=lambda keys: None, is_unread=False, **config):
     """Open a log in `directory`, with the given options of CollectorConfig."""
     config = CollectorConfig(**{"segment_age": 3600, **config})
     log = WriteAheadLog(
@@ -23,6 +23,7 @@ async def open_log(directory, *, signal=TRACES, capacity=None, on_written=lambda
         on_written,
         capacity=capacity or LogCapacity(directory, config),
         segment_age=lambda: config.segment_age,
+        is_unread=lambda: is_unread,
         metrics=SignalMetrics(CollectorMetrics(CollectorRegistry()), signal),
     )
     await log.open(lambda _: None)

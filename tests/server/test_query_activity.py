@@ -1,3 +1,4 @@
+import time
 from asyncio import Event, TaskGroup
 
 import pytest
@@ -56,6 +57,24 @@ def test_requests_name_the_signals_whose_recent_data_they_need(store):
             events.clear()
             assert client.get(path).status_code == 200
             assert events == expected_events, path
+
+
+@pytest.mark.parametrize("path", ["/api/v1/service-map?from=now-1h&to={}", "/api/dependencies?endTs={}000"])
+def test_map_waits_for_later_spans_only_if_it_has_minutes_without_a_rollup(store, path):
+    def list_waits(end):
+        needs.clear()
+        assert client.get(path.format(end)).status_code == 200
+        return [need.until for need in needs]
+
+    def record(need, _):
+        needs.append(need)
+        return Unstored()
+
+    needs, settled = [], int(time.time()) // 60 * 60 - 600
+    store.command(f"INSERT INTO edge_progress (version, settled) VALUES (1, {settled})")
+    with serve_with_tracking(store, AccessControl(store, AccessConfig()), record) as (client, _):
+        assert list_waits(settled - 10) == [settled * 10**9]
+        assert list_waits(settled + 10) == [(settled + 60) * 10**9, None]
 
 
 def test_requests_for_traces_name_their_ids(store):

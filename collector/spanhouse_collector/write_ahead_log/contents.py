@@ -22,7 +22,7 @@ from spanhouse_storage.ingest.frame import Frame
 from spanhouse_collector.write_ahead_log.segment import Segment
 
 _MAX_LANES = 16  # each has a thread; further tenants share the last one
-_MAX_BACKLOG_WITH_IDS = 4  # in segments of one tenant; the trace ids of more would need too much memory
+_MAX_BACKLOG_WITH_IDS = 8  # times `segment_bytes`, of one tenant; the trace ids of more would need too much memory
 
 
 @dataclass(slots=True)

@@ -34,8 +34,8 @@ class WriteAheadLog:
     """The WAL files ("segments") of one signal: an open one for each lane, and complete ones that wait for export.
 
     on_written: function that gets the keys of requests once they are on disk. segment_age: function that returns the
-    seconds after which the open segment is closed. queue: the segments to export. All callers must use the same event
-    loop.
+    seconds after which the open segment is closed. is_unread: see `SegmentWriter`. queue: the segments to export. All
+    callers must use the same event loop.
     """
 
     def __init__(
@@ -47,6 +47,7 @@ class WriteAheadLog:
         *,
         capacity: LogCapacity,
         segment_age: Callable[[], float],
+        is_unread: Callable[[], bool],
         metrics: SignalMetrics,
     ) -> None:
         self.directory = directory
@@ -56,6 +57,7 @@ class WriteAheadLog:
         self._metrics = metrics
         self._capacity = capacity
         self._segment_age = segment_age
+        self._is_unread = is_unread
         self._writers: dict[int, SegmentWriter] = {}  # by lane; empty unless the WAL is open
         self._last_writer: SegmentWriter | None = None
         self._last_tenant: str | None = None
@@ -182,6 +184,7 @@ class WriteAheadLog:
             self._config,
             segment_age=self._segment_age,
             is_exporter_busy=partial(self.queue.has_next, lane),
+            is_unread=self._is_unread,
             is_shared=lambda: time.monotonic() < self._shared_until,
             on_sealed=partial(self._put_sealed, lane),
             on_written=self._on_written,

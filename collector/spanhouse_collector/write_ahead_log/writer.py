@@ -20,6 +20,7 @@ logger = logging.getLogger(__name__)
 # An insert costs as much as 20,000 spans before it stores the first, so segments grow while others wait for export. The
 # limit is there because ClickHouse needs memory in proportion to their size.
 _GROWTH = 2
+_UNREAD_GROWTH = 4  # no query waits for the insert, and larger parts also cost less to merge
 _MAX_GROWN_BYTES = 64 << 20
 # An insert cannot be interrupted, and its time depends on its items. So many take about half a second.
 _MAX_SHARED_ITEMS = 200_000
@@ -27,9 +28,9 @@ _QUEUE_CHECK_SECONDS = 0.05
 _AGE_CHECK_SECONDS = 1.0  # `segment_age` can fall without notice
 
 
-def max_busy_size(segment_bytes: int) -> int:
-    """Return the size at which a segment is closed while the exporter is busy. segment_bytes: size at other times."""
-    return max(segment_bytes, min(_GROWTH * segment_bytes, _MAX_GROWN_BYTES))
+def max_grown_size(segment_bytes: int, growth: int = _GROWTH) -> int:
+    """Return the size at which a segment that may grow is closed. segment_bytes: size at other times."""
+    return max(segment_bytes, min(growth * segment_bytes, _MAX_GROWN_BYTES))
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,8 +52,9 @@ class SegmentWriter:
     """Writes requests to the current WAL file ("segment") in a thread of its own.
 
     A segment is closed at `segment_bytes` or after `segment_age()` seconds. While the exporter is busy with others
-    (`is_exporter_busy`) it grows beyond that, because it would only wait, and larger inserts cost less. While several
-    tenants send (`is_shared`), its items are limited too, because all others wait for its insert.
+    (`is_exporter_busy`) it grows beyond that, because it would only wait, and larger inserts cost less. It also grows
+    while no query waits for data (`is_unread`). While several tenants send (`is_shared`), its items are limited too,
+    because all others wait for its insert.
 
     on_written: function that gets the keys of requests once they are on disk, in the writer's thread, before their
     futures are done. on_sealed: function that gets closed segments, on the event loop. error: why the last write
@@ -66,6 +68,7 @@ class SegmentWriter:
         *,
         segment_age: Callable[[], float],
         is_exporter_busy: Callable[[], bool],
+        is_unread: Callable[[], bool],
         is_shared: Callable[[], bool],
         on_sealed: Callable[[Segment], None],
         on_written: Callable[[Sequence[bytes]], None],
@@ -75,6 +78,7 @@ class SegmentWriter:
         self._segment_bytes = config.segment_bytes
         self._segment_age = segment_age
         self._is_exporter_busy = is_exporter_busy
+        self._is_unread = is_unread
         self._is_shared = is_shared
         self._on_sealed = on_sealed
         self._on_written = on_written
@@ -188,9 +192,9 @@ class SegmentWriter:
         if segment.items >= _MAX_SHARED_ITEMS and self._is_shared():
             return True
         if self._is_exporter_busy():
-            return segment.size >= max_busy_size(self._segment_bytes)
+            return segment.size >= max_grown_size(self._segment_bytes)
         is_old = time.monotonic() >= self._due_time(segment)
-        return is_old or segment.size >= self._segment_bytes
+        return is_old or segment.size >= max_grown_size(self._segment_bytes, _UNREAD_GROWTH if self._is_unread() else 1)
 
     def _sync(self) -> None:
         """Sync acknowledged requests to disk. Used if the option `log_sync` is "interval"."""

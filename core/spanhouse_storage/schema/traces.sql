@@ -75,7 +75,7 @@ ORDER BY (tenant, toDateTime(toStartOfInterval(ts, INTERVAL 10 SECOND)), trace_i
 SETTINGS ttl_only_drop_parts = 1, non_replicated_deduplication_window = 10000, min_level_for_wide_part = 1,
     auto_statistics_types = '', default_compression_codec = 'ZSTD(1)',
     vertical_merge_algorithm_min_rows_to_activate = 1, vertical_merge_algorithm_min_columns_to_activate = 1,
-    merge_selector_base = 10, replicated_deduplication_window = 10000, replicated_deduplication_window_seconds = 604800,
+    merge_selector_base = 30, replicated_deduplication_window = 10000, replicated_deduplication_window_seconds = 604800,
     finished_mutations_to_keep = 1;
 
 -- What has sent spans or metrics: one row for each distinct resource. `spans_v2.resource_id` is its id.

@@ -158,6 +158,8 @@ async def read_edges(
     """
     # This comes first, so that `read_rollup` misses no version of a minute, hour or day.
     live_range, rolled_up = await read_progress(context, window)
+    if live_range:  # the other span of a call can be later than the range
+        await context.recent_data.store()
     live_start = live_range.start if live_range else window.end
     counts = await SpanCounts.read(context.unfiltered, live_range) if live_range else None
     is_needless = (

@@ -270,7 +270,8 @@ async def read_map_edges(
         groups = ResourceGroups(rows, with_checks=with_checks)
     reading = _match_edges(context, selection, groups, parameters) if selection else read_edges(context, window, query)
     edges, node_names = await run_both(reading, context.reader.fetch_node_names())
-    edges = await count_late_spans(context, edges)
+    if "named" in query.measures:  # without it, there is no completeness to lower
+        edges = await count_late_spans(context, edges)
     table, recent = edges.table, edges.addresses
     if not with_checks:
         table = table[~table.has_name("client", [AGENT_SERVICE])]

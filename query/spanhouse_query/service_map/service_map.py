@@ -17,7 +17,7 @@ from pydantic import Field, model_validator
 from pydantic_core import PydanticCustomError
 from spanhouse_calls import EdgeTable
 from spanhouse_runtime.concurrently import run_both
-from spanhouse_runtime.units import SECOND_NS
+from spanhouse_runtime.units import MINUTE_NS, SECOND_NS, round_up
 from starlette.responses import Response
 
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -73,6 +73,10 @@ class ServiceMapParameters(SidecarParameters, WindowParameters, LinkParameters):
     )
     format: Literal["json", "dot", "mermaid"] = Field("json", description="JSON, Graphviz DOT or a Mermaid flowchart.")
     checks: ChecksParameter = "false"
+
+    @property
+    def reads_until(self) -> int | None:
+        return None if self.q or self.group_by is not None else round_up(self.range.end, MINUTE_NS)
 
     @model_validator(mode="after")
     def _check_center(self) -> ServiceMapParameters:

@@ -327,7 +327,8 @@ class Settings:
         types.size(64 * KIB, 256 * MIB),
         16 * MIB,
         "Size at which a WAL segment is inserted into the store. While other segments wait, a segment grows to twice "
-        "this size, but not beyond 64MiB unless this option is larger.",
+        "this size, and with the embedded engine to four times while no query needs new data, but not beyond 64MiB "
+        "unless this option is larger.",
         default_text=f"16MiB{_OR_LESS}",
     )
     segment_age: float = INGEST.option(

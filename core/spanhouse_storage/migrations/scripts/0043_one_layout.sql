@@ -79,6 +79,9 @@ DROP TABLE IF EXISTS call_halves SYNC SETTINGS max_table_size_to_drop = 0;
 -- Corrections of spans whose relatives were in other segments. Stored spans stay as they are.
 ALTER TABLE spans_v2 ADD COLUMN IF NOT EXISTS seeks UInt16 CODEC(ZSTD(1)), ADD COLUMN IF NOT EXISTS counting UInt32 CODEC(ZSTD(1));
 ALTER TABLE spans_v2 MODIFY SETTING finished_mutations_to_keep = 1;
+
+-- Wider merges rewrite a span less often (ADR 2).
+ALTER TABLE spans_v2 MODIFY SETTING merge_selector_base = 30;
 ALTER TABLE important_spans ADD COLUMN IF NOT EXISTS seeks UInt16 CODEC(ZSTD(1)), ADD COLUMN IF NOT EXISTS counting UInt32 CODEC(ZSTD(1));
 ALTER TABLE arrivals MODIFY COLUMN spans Int32, MODIFY COLUMN call_spans Int32, ADD COLUMN IF NOT EXISTS seeks UInt16;
 CREATE TABLE IF NOT EXISTS corrections

@@ -4,6 +4,7 @@ from typing import Annotated, Any
 
 import orjson
 from pydantic import AfterValidator, BeforeValidator, Field, WithJsonSchema
+from spanhouse_runtime.units import MINUTE_NS, round_up
 
 from spanhouse_query.http_api.parameters import Duration, Instant, Parameters, TraceSpansParameters, UnpaddedTraceId
 
@@ -93,6 +94,10 @@ class DependenciesParameters(Parameters):
     service: str = Field("", description="Only calls from and to this service.")
     endTs: Instant = Field("now", validate_default=True, description="End of the time range, unix milliseconds.")
     lookback: int = Field(86_400_000, gt=0, le=1 << 40, description="Length of the time range in milliseconds.")
+
+    @property
+    def reads_until(self) -> int:
+        return round_up(self.endTs, MINUTE_NS)
 
 
 class QueryParameters(Parameters):
