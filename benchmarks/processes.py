@@ -53,6 +53,11 @@ class ProcessTree:
         return self._sum_status("VmRSS") * 1024
 
     @property
+    def anonymous_memory(self) -> int:
+        """Resident memory without mapped files, in bytes."""
+        return self._sum_status("RssAnon") * 1024
+
+    @property
     def peak_memory(self) -> int:
         """Sum of the peak resident memory of each process, in bytes."""
         return self._sum_status("VmHWM") * 1024

@@ -72,7 +72,7 @@ class Spanhouse:
 
 def measure_backlog(data_dir: Path) -> int:
     """Return the size of the log in bytes, read from its files because a request would use CPU time of the process."""
-    directories = [path for signal in ("traces", "logs") if (path := data_dir / "log" / signal).exists()]
+    directories = [path for signal in ("traces", "logs", "metrics") if (path := data_dir / "log" / signal).exists()]
     return sum(_file_size(entry) for directory in directories for entry in os.scandir(directory))
 
 

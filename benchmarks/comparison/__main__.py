@@ -24,6 +24,7 @@ from benchmarks.comparison.start import compare_start
 from benchmarks.comparison.steady import compare_steady_reads
 from benchmarks.comparison.team import compare_team
 from benchmarks.comparison.versions import prepare_versions, use_installation
+from benchmarks.comparison.wide_data import compare_wide_bursts, compare_wide_flow
 from benchmarks.processes import data_directory
 from benchmarks.reporting import environment, log_progress, markdown_table, write_result
 from tests.support.earlier_version import SECOND_COMMIT
@@ -37,12 +38,14 @@ _PARTS = {
     "substring": compare_rare_substring,
     "promql": compare_promql,
     "ingest": compare_ingest,
+    "bursts": compare_wide_bursts,
+    "flow": compare_wide_flow,
     "idle": compare_idle,
     "team": compare_team,
     "start": compare_start,
 }
 _DEFAULT_PARTS = [
-    part for part in _PARTS if part not in ("logs", "substring", "steady", "team")
+    part for part in _PARTS if part not in ("logs", "substring", "steady", "team", "bursts", "flow")
 ]  # the default commit has no logs
 
 

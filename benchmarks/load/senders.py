@@ -19,6 +19,7 @@ Send = Callable[[bytes], Awaitable[str]]
 
 _EXPORTS = {
     "traces": "/opentelemetry.proto.collector.trace.v1.TraceService/Export",
+    "metrics": "/opentelemetry.proto.collector.metrics.v1.MetricsService/Export",
     "logs": "/opentelemetry.proto.collector.logs.v1.LogsService/Export",
 }
 
@@ -27,13 +28,14 @@ _EXPORTS = {
 async def http_sender(
     address: str, *, gzip: bool = False, tenant: str = "default", signal: str = "traces"
 ) -> AsyncIterator[Send]:
-    """Open a keep-alive connection to OTLP/HTTP. gzip: the bodies to send are compressed."""
+    """Open a keep-alive connection to OTLP/HTTP. address: may end with a path. gzip: the bodies are compressed."""
+    address, slash, prefix = address.partition("/")
     host, _, port = address.rpartition(":")
     reader, writer = await asyncio.open_connection(host, int(port))
     encoding = "content-encoding: gzip\r\n" if gzip else ""
     head = (
-        f"POST /v1/{signal} HTTP/1.1\r\nhost: {address}\r\ncontent-type: application/x-protobuf\r\n{encoding}"
-        f"x-scope-orgid: {tenant}\r\ncontent-length: "
+        f"POST {slash}{prefix}/v1/{signal} HTTP/1.1\r\nhost: {address}\r\ncontent-type: application/x-protobuf\r\n"
+        f"{encoding}x-scope-orgid: {tenant}\r\ncontent-length: "
     )
 
     async def send(body: bytes) -> str:

@@ -33,7 +33,6 @@ class Scale:
     kills: int
     stage_spans: int
     stage_inserts: int
-    stage_parts: int  # for counting how often merges rewrite a row
 
 
 COMPLETE = Scale(
@@ -58,7 +57,6 @@ COMPLETE = Scale(
     kills=15,
     stage_spans=50_000,
     stage_inserts=5,
-    stage_parts=3600,
 )
 SHORT = replace(COMPLETE, contenders=4, rounds=3, whole_matrix=False)
 QUICK = Scale(
@@ -83,5 +81,4 @@ QUICK = Scale(
     kills=1,
     stage_spans=2_000,
     stage_inserts=1,
-    stage_parts=3,
 )

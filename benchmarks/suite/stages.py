@@ -1,6 +1,6 @@
-"""Measure the CPU time of each step of storing a segment, and how often merges rewrite a span.
+"""Measure the CPU time of each step of storing a segment.
 
-`python -m benchmarks.suite.stages SPANS INSERTS PARTS` prints the results as JSON. The remaining CPU time of ingest is
+`python -m benchmarks.suite.stages SPANS INSERTS` prints the results as JSON. The remaining CPU time of ingest is
 spent on receiving and the log.
 """
 
@@ -25,14 +25,13 @@ from benchmarks.load.requests import Request, Scenario
 from benchmarks.processes import data_directory
 from benchmarks.reporting import log_progress
 from benchmarks.store_contents import merge_parts
-from benchmarks.suite.rewrites import PART_SPANS, count_rewrites
 from benchmarks.suite.scale import Scale
 from tests.support.spans import frame
 
 
 def measure_stages(scale: Scale) -> dict[str, Any]:
-    """Return microseconds of CPU time per span by step and the rewrites, measured in a process of its own."""
-    arguments = map(str, (scale.stage_spans, scale.stage_inserts, scale.stage_parts))
+    """Return microseconds of CPU time per span by step, measured in a process of its own."""
+    arguments = map(str, (scale.stage_spans, scale.stage_inserts))
     command = [sys.executable, "-m", "benchmarks.suite.stages", *arguments]
     result: dict[str, Any] = json.loads(subprocess.run(command, check=True, stdout=subprocess.PIPE).stdout)
     log_progress(f"storing a span takes {sum(result['steps'].values()):.1f} microseconds of CPU time")
@@ -40,15 +39,14 @@ def measure_stages(scale: Scale) -> dict[str, Any]:
 
 
 def main() -> None:
-    spans, inserts, parts = map(int, sys.argv[1:])
+    spans, inserts = map(int, sys.argv[1:])
     tune_allocator()
     with data_directory() as directory:
         config = StoreConfig(engine=EmbeddedConfig(path=directory / "engine"))
         with closing(open_store(config)) as store:
             migrate(store)
             result = _measure_steps(store, spans, inserts)
-            merges = count_rewrites(store, "spans_v2", parts)
-    print(json.dumps(result | {"parts": parts, "part_spans": PART_SPANS, "merges": merges}))
+    print(json.dumps(result))
 
 
 def _measure_steps(store: Store, spans: int, inserts: int) -> dict[str, Any]:

@@ -22,7 +22,7 @@ from benchmarks.workloads.workload import SECOND
 
 _SAMPLES = 36
 _EXPORT_TIMEOUT = 10.0  # the default of SDKs
-_MAX_BACKLOG = 64 << 20  # four full segments
+_MAX_BACKLOG = 192 << 20  # three of the largest segments
 _MAX_JOB_LAG = 120 * SECOND
 
 
