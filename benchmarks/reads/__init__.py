@@ -1,0 +1,1 @@
+"""The cost of every route, page and command that reads."""
