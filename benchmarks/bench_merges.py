@@ -11,6 +11,7 @@ import argparse
 import json
 import os
 import time
+from base64 import b64encode
 from contextlib import closing
 from pathlib import Path
 from statistics import mean
@@ -69,7 +70,9 @@ def _insert_day(store: Store, rate: int) -> list[dict[str, Any]]:
     size = rate * _SEGMENT_SECONDS * _STORED_BYTES_OF_SPAN // _SPANS_OF_SEGMENT
     today, period, states = time.time_ns() // DAY_NS * DAY_NS, _SEGMENT_SECONDS * SECOND, []
     for start in range(today - DAY_NS, today, period):
-        spans = [span(start=start, attributes={"padding": os.urandom(size)}) for _ in range(_SPANS_OF_SEGMENT)]
+        spans = [
+            span(start=start, attributes={"padding": b64encode(os.urandom(size))}) for _ in range(_SPANS_OF_SEGMENT)
+        ]
         segment = encode_frame("default", start + period, request({"web": spans}).SerializeToString())
         store.insert_block("spans_v2", dict(native.convert(TRACES, segment)[0])["spans_v2"], str(start))
         states.append(_wait_for_merges(store))

@@ -46,13 +46,15 @@ SELECT {_SPAN_COLUMNS}, toUnixTimestamp64Nano(s.arrived) AS segment FROM spans_v
 """)
 LINKS = Template(f"SELECT {_LINK_COLUMNS} FROM {EACH_LINK} WHERE $spans AND {HAS_LINKS} LIMIT $limit")
 
-# The other spans of their calls.
+# The other spans of their calls. Few granules have one, and ClickHouse would not check the keys first by itself.
 
 WITH_KEYS = {
     Side.CALLER: Template(f"""
-SELECT {_SPAN_COLUMNS} FROM spans_v2 AS s WHERE $spans AND {IS_CALLER} AND own_key IN ($keys)
+SELECT {_SPAN_COLUMNS} FROM spans_v2 AS s PREWHERE {IS_CALLER} AND {OWN_KEY} IN ($keys) WHERE $spans
 """),
-    Side.CALLEE: Template(f"SELECT {_SPAN_COLUMNS} FROM spans_v2 AS s WHERE $spans AND {IS_CALLEE} AND key IN ($keys)"),
+    Side.CALLEE: Template(f"""
+SELECT {_SPAN_COLUMNS} FROM spans_v2 AS s PREWHERE {IS_CALLEE} AND {PARENT_KEY} IN ($keys) WHERE $spans
+"""),
     Side.LINK: Template(f"SELECT {_LINK_COLUMNS} FROM {EACH_LINK} WHERE $spans AND {HAS_LINKS} AND key IN ($keys)"),
 }
 PARENTS = Template(f"""
