@@ -51,7 +51,7 @@ class QueryTooLarge(StoreError):
 
 
 class ParametersTooLarge(QueryTooLarge):
-    """The bound values of a query exceed what a ClickHouse server accepts in one HTTP request."""
+    """The text or the bound values of a query exceed what ClickHouse accepts in one request."""
 
 
 class QueryCancelled(StoreError):
@@ -80,7 +80,8 @@ class DataDirectoryBusy(StoreError):
 
 
 _TIMEOUT = {159, 160}
-_TOO_LARGE = {158, 167, 168, 241, 307, 396}
+_TOO_LARGE = {158, 241, 307, 396}
+_TOO_COMPLEX = {167, 168}
 _RESULT_TOO_LARGE = 396
 _FORM_TOO_LARGE = re.compile("HTML Form Exception: (Too many form fields|Field value too long)")
 _CANCELLED = {394}
@@ -151,6 +152,10 @@ def query_error(error: ClickHouseError) -> StoreError:
         return QueryTimeout(message)
     if code in _TOO_LARGE:
         return QueryTooLarge(message)
+    if code in _TOO_COMPLEX:
+        return ParametersTooLarge(
+            "the SQL of the query exceeds a limit of ClickHouse (max_ast_elements or max_ast_depth)"
+        )
     if _FORM_TOO_LARGE.search(message):
         return ParametersTooLarge(
             "the values of the query exceed a limit of ClickHouse (http_max_fields or http_max_field_value_size)"

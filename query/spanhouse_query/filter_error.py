@@ -1,4 +1,4 @@
-"""The error that `filters` raises, and that `http_api` converts to a response."""
+"""The errors that `filters` raises, and that `http_api` converts to a response."""
 
 from collections.abc import Sequence
 
@@ -16,3 +16,12 @@ class FilterError(ValueError):
         super().__init__(f"at position {position}: found {text}, expected {choices}{advice}")
         self.position = position
         self.expected = list(expected)
+
+
+class FilterTooLarge(FilterError):
+    """A query that exceeds a limit of its syntax at a position. limit: such as `20 stages`."""
+
+    def __init__(self, position: int, limit: str) -> None:
+        ValueError.__init__(self, f"at position {position}: a query can have at most {limit}")
+        self.position = position
+        self.expected = []

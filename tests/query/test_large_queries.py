@@ -105,7 +105,7 @@ LONG_LABEL = doubled(ONE_LABEL, 13)
         (PROMQL, f'count_values without () ("{"v" * 100_000}", stock)', "128 MiB for the text"),
         (PROMQL, f'label_replace(stock, "a", "{"$9" * 30_000}", "host", "(.*)")', "parts of labels"),
         (PROMQL, f'label_replace({LONG_LABEL}, "a", "$1", "a", "(x*.?){{1000}}")', "for this regular expression"),
-        (LOGQL, WEB + ' | logfmt | line_format "{{.a}}{{.b}}"' * 20, "limit of 3,000,000 characters"),
+        (LOGQL, WEB + " |= " + " or ".join(f'"{{{n}"' for n in range(600)), "limit of 250,000 characters"),
         (LOGQL, WEB + " | label_format " + ",".join(f"l{n}=`{{{{repeat 5000 __line__}}}}`" for n in range(40)), "text"),
         (
             LOGQL,
@@ -120,6 +120,39 @@ def test_query_that_multiplies_text_is_refused_with_its_limit(ask, path, query, 
 
     assert response.status_code == 422
     assert limit in response.text
+
+
+@pytest.mark.parametrize(
+    ("path", "query", "limit"),
+    [
+        (PROMQL, "(" * 401 + "1" + ")" * 401, "at most 400"),
+        (LOGQL, WEB + " " * 8192, "at most 8,192 characters"),
+        (LOGQL, WEB + '|="a"' * 101, "at position 520: a query can have at most 100 stages"),
+        (LOGQL, WEB + " | " + "(" * 41 + "a > 1" + ")" * 41, "at most 40 nested levels"),
+        (LOGQL, " + ".join([f"rate({WEB}[1m])"] * 51), "at most 50 range functions"),
+        (LOGQL, "(" * 401 + f"rate({WEB}[1m])" + ")" * 401, "at most 400"),
+        (TRACEQL, "{}" + " | count() > 0" * 21, "at most 20 stages"),
+        (
+            "/api/v1/traces",
+            "(" * 40 + "a > 0" + ")" * 40,
+            'negations and conditions"',
+        ),
+        ("/api/v1/logs", " or ".join(["a = 1"] * 301), "at most 300 conditions"),
+    ],
+    ids=range(9),
+)
+def test_query_beyond_a_limit_of_its_syntax_is_refused_with_this_limit(ask, path, query, limit):
+    response = ask(path, query)
+
+    assert response.status_code == 422
+    assert limit in response.text
+
+
+def test_conditions_on_other_spans_nest_twelve_levels_on_a_cluster(ask, service):
+    response = ask("/api/v1/traces", "not " * 14 + "{a > 0}")
+
+    is_cluster = service.store.layout.is_cluster
+    assert (response.status_code, "can nest 12 levels" in response.text) == (422 if is_cluster else 200, is_cluster)
 
 
 @pytest.mark.parametrize(
@@ -140,11 +173,11 @@ def test_longest_pipeline_and_deepest_filter_find_their_trace(ask, path, query):
 def test_many_regular_expressions_below_many_functions_are_refused(ask):
     response = ask(PROMQL, "abs(" * 130 + "few{" + ",".join(['host=~"h.*"'] * 999) + "}" + ")" * 130)
 
-    assert (response.status_code, "compiled size" in response.text) == (400, True)
+    assert (response.status_code, "compiled size" in response.text) == (422, True)
 
 
 @pytest.mark.parametrize("regex", [r"`\w{200}`", r'"\x5cw\x7b200}"', "# a comment\n'\\\\pL{ 14 }{14}'"])
 def test_regular_expressions_that_are_slow_to_compile_are_refused(ask, regex):
     response = ask(PROMQL, "few{" + ",".join([f"host!~{regex}"] * 500) + "}")
 
-    assert (response.status_code, "compiled size" in response.text) == (400, True)
+    assert (response.status_code, "compiled size" in response.text) == (422, True)

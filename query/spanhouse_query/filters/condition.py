@@ -38,7 +38,7 @@ from spanhouse_query.filters.text_search import in_resource_sql, resource_patter
 from spanhouse_query.filters.trace_reach import find_index_rows, find_reach
 from spanhouse_query.filters.values import Bindings
 from spanhouse_query.filters.word_index import find_requirements, has_rare_token, narrow_search
-from spanhouse_query.http_api.problems import invalid_parameter
+from spanhouse_query.http_api.problems import invalid_parameter, query_too_large
 from spanhouse_query.store_access.reader import FilterHint, Reader
 from spanhouse_query.store_access.request_definition import RequestDefinition
 from spanhouse_query.store_access.roles import read_roles
@@ -97,16 +97,16 @@ async def node_condition(
     prefix: start of the names of placeholders. Several conditions in an SQL statement need different ones.
     indexed_records: the time range and service in which indexes may narrow a search of the table `logs`.
     span_range: the time range of a search of spans, which then also finds their exceptions in log records.
-    Raises Problem (400) for an invalid regular expression or a query that is too large.
+    Raises Problem for an invalid regular expression or a query that is too large.
     """
     if len(list(islice(leaves(node), _MAX_CONDITIONS + 1))) > _MAX_CONDITIONS:
-        raise invalid_parameter("q", f"a query can have at most {_MAX_CONDITIONS} conditions")
+        raise query_too_large(f"a query can have at most {_MAX_CONDITIONS} conditions", parameter="q")
     if sum(isinstance(part, HasRelative) for part in walk(node)) > _MAX_RELATIVES:
         detail = f"a query can have at most {_MAX_RELATIVES} relations between spans, such as > or parent.x"
-        raise invalid_parameter("q", f"{detail}; a relation with & counts the relations in its operands twice")
+        raise query_too_large(f"{detail}; a relation with & counts the relations in its operands twice", parameter="q")
     if sum(isinstance(leaf, Contains) and leaf.form != "pair" for leaf in leaves(node)) > _MAX_WORDS:
-        raise invalid_parameter(
-            "q", f"a search can have at most {_MAX_WORDS} words; put a longer text in double quotes"
+        raise query_too_large(
+            f"a search can have at most {_MAX_WORDS} words; put a longer text in double quotes", parameter="q"
         )
     for leaf in leaves(node):
         if isinstance(leaf, Compare) and leaf.operator in PATTERNS and not leaf.is_generated:

@@ -7,7 +7,7 @@ from typing import Literal, cast
 
 from spanhouse_runtime.durations import DURATION_PATTERN
 
-from spanhouse_query.filter_error import FilterError
+from spanhouse_query.filter_error import FilterError, FilterTooLarge
 
 MAX_LENGTH = 8192
 
@@ -33,6 +33,10 @@ class Token:
     def error(self, *expected: str, hint: str = "") -> FilterError:
         """Return the syntax error for this token. expected: what could be there instead."""
         return FilterError(self.position, self.text or "the end", expected, hint=hint or self.hint)
+
+    def exceeds(self, limit: str) -> FilterTooLarge:
+        """Return the error for a query that becomes too large with this token. limit: such as `20 stages`."""
+        return FilterTooLarge(self.position, limit)
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,7 +106,7 @@ TRACEQL = Dialect(
 def tokenize(text: str, dialect: Dialect) -> list[Token]:
     """Divide a query into tokens, the last of kind `end`. Raises FilterError if it is invalid or too long."""
     if len(text) > MAX_LENGTH:
-        raise FilterError(MAX_LENGTH, f"{len(text)} characters", [f"at most {MAX_LENGTH}"])
+        raise FilterTooLarge(MAX_LENGTH, f"{MAX_LENGTH:,} characters")
     text, position = straighten(text), 0
     tokens: list[Token] = []
     while position < len(text):

@@ -11,7 +11,7 @@ from spanhouse_query.filters.grammar import read_search
 from spanhouse_query.filters.related_spans import in_trace
 from spanhouse_query.filters.trace_grammar import read_traces
 from spanhouse_query.filters.trace_reach import SPANS_NEAR_RANGE, find_reach
-from spanhouse_query.http_api.problems import Problem, invalid_parameter
+from spanhouse_query.http_api.problems import Problem, filter_problem
 from spanhouse_query.store_access.ownership import LOG_IN_ENVIRONMENT
 from spanhouse_query.store_access.reader import ALL_ENVIRONMENTS, Reader
 from spanhouse_query.store_access.time_range import MAX_STORED_TIME, SPANS_IN_RANGE, TimeRange, range_parameters
@@ -78,7 +78,7 @@ def filter_errors_of(parameter: str) -> Iterator[None]:
     try:
         yield
     except FilterError as error:
-        raise invalid_parameter(parameter, str(error), position=error.position, allowed=error.expected) from error
+        raise filter_problem(parameter, error) from error
     except Problem as problem:
         problem.members["parameter"] = parameter
         raise

@@ -66,7 +66,7 @@ class Tokens:
         """Limit how deeply parts of a query are nested. Raises FilterError if there are too many levels."""
         self._depth += 1
         if self._depth > _MAX_DEPTH:
-            raise self.next.error(f"at most {_MAX_DEPTH} nested levels")
+            raise self.next.exceeds(f"{_MAX_DEPTH} nested levels of brackets, negations and conditions")
         try:
             yield
         finally:
@@ -84,7 +84,7 @@ class Tokens:
         items = [item()]
         while self.accept(","):
             if len(items) == limit:
-                raise self.next.error(f"at most {limit} items")
+                raise self.next.exceeds(f"{limit} items in this list")
             items.append(item())
         return tuple(items)
 
@@ -101,7 +101,7 @@ class Tokens:
             self._changes += is_change
             is_change = True
             if self._changes > _MAX_CHANGES:
-                raise connective.error(f"at most {_MAX_CHANGES} changes between {' and '.join(connectives)}")
+                raise connective.exceeds(f"{_MAX_CHANGES} changes between {' and '.join(connectives)}")
             operands = [left]
             while self.accept(connective.text):
                 operands.append(operand())
@@ -155,7 +155,7 @@ class Relations:
         """Return the condition on the spans that `left >> right` selects. Raises FilterError for too many relations."""
         self._count += 1
         if self._count > _MAX_RELATIONS:
-            raise relation.error(f"at most {_MAX_RELATIONS} relations")
+            raise relation.exceeds(f"{_MAX_RELATIONS} relations")
         relative = _RELATIVES[relation.text.lstrip("!&")]
         condition = HasRelative(relative, left)
         if relation.text.startswith("!"):

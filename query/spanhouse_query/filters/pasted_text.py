@@ -9,7 +9,7 @@ import re
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 
-from spanhouse_query.filter_error import FilterError
+from spanhouse_query.filter_error import FilterError, FilterTooLarge
 from spanhouse_query.filters.ast import Contains, Node, Or
 from spanhouse_query.filters.lexer import MAX_LENGTH, SINGLE_QUOTES, STRING, straighten
 from spanhouse_query.filters.plain_text import PREDICATE
@@ -80,6 +80,8 @@ def parse_with_pasted_text(text: str, create: Callable[[str], Search], parse: Ca
                 search.other_readings += alternatives
                 search.readings += _message_readings(text, read)
                 return search
+            if isinstance(error, FilterTooLarge):
+                raise
             if alternatives:
                 error.args = FilterError(error.position, "|", ["or"], hint=f"write {alternatives[0].alternative}").args
             elif name := _QUOTED_NAME.search(text):

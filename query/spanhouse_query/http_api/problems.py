@@ -13,7 +13,7 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
-from spanhouse_query.filter_error import FilterError
+from spanhouse_query.filter_error import FilterError, FilterTooLarge
 from spanhouse_query.store_access.computation_queue import TooManyComputations
 from spanhouse_query.store_access.compute_budget import ComputationTooLarge
 from spanhouse_query.store_access.free_memory import NotEnoughMemory
@@ -97,8 +97,15 @@ def conflict(detail: str) -> Problem:
     return Problem(409, "conflict", "Not possible in the current state", detail)
 
 
-def query_too_large(detail: str) -> Problem:
-    return Problem(422, "query-too-large", "The query is too large", detail)
+def query_too_large(detail: str, **members: Any) -> Problem:
+    return Problem(422, "query-too-large", "The query is too large", detail, **members)
+
+
+def filter_problem(parameter: str, error: FilterError, prefix: str = "") -> Problem:
+    """Convert the error of a query in a parameter. prefix: for the message."""
+    if isinstance(error, FilterTooLarge):
+        return query_too_large(f"{prefix}{error}", parameter=parameter, position=error.position)
+    return invalid_parameter(parameter, f"{prefix}{error}", position=error.position, allowed=error.expected)
 
 
 def validation_problem(error: ValidationError) -> Problem:
@@ -130,7 +137,7 @@ def problem_from_error(error: Exception, hint: str) -> Problem:
         case Problem():
             return error
         case FilterError():
-            return invalid_parameter("q", str(error), position=error.position, allowed=error.expected)
+            return filter_problem("q", error)
         case StoreError():
             problem = store_problem(error, hint)
         case ComputationTooLarge():

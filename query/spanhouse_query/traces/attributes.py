@@ -15,7 +15,7 @@ from spanhouse_query.filters.span_filter import SpanFilter, build_span_filter
 from spanhouse_query.filters.values import has_value
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
-from spanhouse_query.http_api.problems import invalid_parameter
+from spanhouse_query.http_api.problems import filter_problem, invalid_parameter
 from spanhouse_query.store_access.reader import Meta
 from spanhouse_query.traces.attribute_sample import SAMPLE_SIZE, query_sample, sample_values
 
@@ -152,7 +152,7 @@ def parse_name(text: str, subject: Subject, parameter: str) -> SpanField | Attri
     try:
         names = parse_names(text, subject)
     except FilterError as error:
-        raise invalid_parameter(parameter, str(error), position=error.position) from error
+        raise filter_problem(parameter, error) from error
     if len(names) != 1 or (isinstance(names[0], SpanField) and not has_value(names[0])):
         raise invalid_parameter(parameter, "expected one attribute or field")
     return names[0]

@@ -20,7 +20,7 @@ from spanhouse_query.filters.trace_grammar import read_traces
 from spanhouse_query.http_api.cursor import TracePosition, hash_parameters, read_cursor, write_cursor
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Duration, RangeParameters
-from spanhouse_query.http_api.problems import invalid_parameter
+from spanhouse_query.http_api.problems import filter_problem, invalid_parameter
 from spanhouse_query.store_access.reader import Meta, Reader
 from spanhouse_query.store_access.time_range import MAX_INT64, TimeRange
 from spanhouse_query.traces.empty_results import explain_result
@@ -128,7 +128,7 @@ class ListParameters(SearchParameters):
         try:
             names = parse_names(self.columns) if self.columns else []
         except FilterError as error:
-            raise invalid_parameter("columns", str(error), position=error.position) from error
+            raise filter_problem("columns", error) from error
         if len(names) > _MAX_COLUMNS:
             raise invalid_parameter("columns", f"at most {_MAX_COLUMNS} columns are allowed")
         return names

@@ -7,6 +7,7 @@ from functools import partial
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from spanhouse_query.filter_error import FilterTooLarge
 from spanhouse_query.filters import LOG, SERIES, FilterError, parse, parse_names, parse_search, parse_traces
 from spanhouse_query.filters.ast import And, Attribute, Compare, Exists, Field, In, Not, Or
 from spanhouse_query.filters.lexer import straighten
@@ -116,8 +117,6 @@ def test_parses_filters(text, node):
         ("x = 1e999", 4, "a number of at most 1.7e308"),
         ("Duration", 8, "="),
         ("x ! 1", 2, "!="),
-        ("(" * 50 + "x = 1", 40, "at most 40 nested levels"),
-        ("x" * 9000, 8192, "at most 8192"),
     ],
 )
 def test_error_names_position_and_expected_tokens(text, position, expected):
@@ -127,6 +126,21 @@ def test_error_names_position_and_expected_tokens(text, position, expected):
     assert error.value.position == position
     assert expected in error.value.expected
     assert f"at position {position}" in str(error.value)
+
+
+@pytest.mark.parametrize(
+    ("text", "position", "limit"),
+    [
+        ("(" * 50 + "x = 1", 40, "40 nested levels of brackets, negations and conditions"),
+        ("x" * 9000, 8192, "8,192 characters"),
+    ],
+    ids=["nesting", "length"],
+)
+def test_error_names_position_and_exceeded_limit(text, position, limit):
+    with pytest.raises(FilterTooLarge) as error:
+        parse(text)
+
+    assert str(error.value) == f"at position {position}: a query can have at most {limit}"
 
 
 @pytest.mark.parametrize(

@@ -77,7 +77,7 @@ def test_invalid_parameter_returns_its_name_and_the_reason(service, parameter, p
     ],
 )
 def test_invalid_filter_returns_the_position(service, path, q, position, message):
-    body = get_problem(service, path, {**RANGE, "q": q})
+    body = get_problem(service, path, {**RANGE, "q": q}, 422 if "at most" in message else 400)
 
     assert (body["parameter"], body["position"]) == ("q", position)
     assert message in body["detail"]

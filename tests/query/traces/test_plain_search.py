@@ -105,7 +105,7 @@ def test_plain_text_finds_nothing_of_other_tenants(service, tenant):
 def test_mistyped_filter_is_rejected(service, tenant, q, message):
     response = service.response("/api/v1/traces", {"q": q}, tenant=tenant)
 
-    assert response.status_code == 400
+    assert response.status_code == (422 if "at most" in message else 400)
     assert message in response.json()["detail"]
 
 

@@ -16,8 +16,9 @@ from spanhouse_query.compat.tempo.app import TempoAdapter, TempoRefusal
 from spanhouse_query.http_api.adapter import read_query_and_form
 from spanhouse_query.http_api.endpoint import Endpoint
 from spanhouse_query.http_api.parameters import Parameters
-from spanhouse_query.http_api.problems import invalid_parameter
+from spanhouse_query.http_api.problems import invalid_parameter, query_too_large
 from spanhouse_query.metrics.promql import QueryError
+from spanhouse_query.metrics.promql.errors import ExpressionTooLarge
 from spanhouse_query.metrics.series.relabel import DuplicateLabels
 
 _ALIASES = {"match": "match[]"}
@@ -31,6 +32,8 @@ class LokiAdapter(TempoAdapter):
     async def _respond(self, request: Request) -> Response:
         try:
             return await super()._respond(request)
+        except ExpressionTooLarge as error:
+            raise query_too_large(str(error)) from error
         except (QueryError, DuplicateLabels) as error:
             raise invalid_parameter("query", str(error)) from error
 

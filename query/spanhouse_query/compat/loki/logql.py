@@ -27,6 +27,7 @@ _LOGQL = Dialect(
 )
 _MATCH_OPERATORS: tuple[MatchOperator, ...] = ("=", "!=", "=~", "!~")
 _OPERATORS = (*_MATCH_OPERATORS, "==", "<", "<=", ">", ">=")
+_LINE_OPERATORS = ("|=", "!=", "|~", "!~", "|>", "!>")
 _STAGES = ("json", "logfmt", "pattern", "regexp", "unpack", "line_format", "label_format", "keep", "drop", "decolorize")
 _UNITS: dict[str, syntax.Unit] = {"duration": "duration", "duration_seconds": "duration", "bytes": "bytes"}
 _LINE_FUNCTIONS = ("count_over_time", "rate", "bytes_over_time", "bytes_rate", "absent_over_time")
@@ -82,9 +83,9 @@ class Grammar:
         selector = self._items(lambda: self._matcher(self._name()), until="}")
         stages: list[syntax.Stage] = []
         while True:
-            if len(stages) > _MAX_ITEMS:
-                raise self.tokens.next.error(f"at most {_MAX_ITEMS} stages")
-            if sign := self.tokens.accept("|=", "!=", "|~", "!~", "|>", "!>"):
+            if len(stages) == _MAX_ITEMS and self.tokens.next.text in ("|", *_LINE_OPERATORS):
+                raise self.tokens.next.exceeds(f"{_MAX_ITEMS} stages in a pipeline")
+            if sign := self.tokens.accept(*_LINE_OPERATORS):
                 stages.append(self._line_filter(sign))
             elif self.tokens.accept("|"):
                 stages.append(self._unwrap() if has_range and self.tokens.accept("unwrap") else self._stage())

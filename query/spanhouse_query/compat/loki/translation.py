@@ -15,8 +15,10 @@ import promql_parser as nodes
 from spanhouse_query.compat.loki.differences import warn_of_difference, warn_of_extension
 from spanhouse_query.compat.loki.logql import RANGE_FUNCTIONS, Grammar
 from spanhouse_query.compat.loki.syntax import LogQuery, RangeCall
+from spanhouse_query.filter_error import FilterTooLarge
 from spanhouse_query.filters import FilterError
 from spanhouse_query.metrics.promql import BadExpression, parse
+from spanhouse_query.metrics.promql.errors import ExpressionTooLarge
 from spanhouse_query.metrics.promql.operators.elementwise import ARITHMETIC, COMPARISON
 from spanhouse_query.metrics.promql.parser import selectors_in, walk
 from spanhouse_query.metrics.series import Selector
@@ -62,7 +64,7 @@ def parse_logql(text: str) -> LogQuery | nodes.Expr:
     try:
         tree = parse(promql)
     except BadExpression as error:
-        raise BadExpression(str(error).replace('invalid parameter "query"', "invalid LogQL query")) from None
+        raise type(error)(str(error).replace('invalid parameter "query"', "invalid LogQL query")) from None
     for selector in selectors_in(tree):
         if selector.metric_name != LOG_RANGE:
             raise BadExpression(f"invalid LogQL query: {selector.metric_name} is not a function; {_COUNT_HINT}")
@@ -125,7 +127,8 @@ def _syntax_errors() -> Iterator[None]:
     try:
         yield
     except FilterError as error:
-        raise BadExpression(f"invalid LogQL query: {error}") from None
+        kind = ExpressionTooLarge if isinstance(error, FilterTooLarge) else BadExpression
+        raise kind(f"invalid LogQL query: {error}") from None
 
 
 def _translate(grammar: Grammar, text: str) -> str:
@@ -143,7 +146,7 @@ def _translate(grammar: Grammar, text: str) -> str:
         has_arguments = tokens.after_next.text == "("
         if word in RANGE_FUNCTIONS and has_arguments:
             if len(calls) == _MAX_CALLS:
-                raise token.error(f"at most {_MAX_CALLS} range functions")
+                raise token.exceeds(f"{_MAX_CALLS} range functions")
             grammar.range_call()
             end = text.rindex(")", 0, tokens.next.position) + 1
             calls[len(parts)] = text[token.position : end].encode(errors="replace")

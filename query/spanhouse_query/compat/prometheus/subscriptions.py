@@ -37,6 +37,7 @@ from spanhouse_query.http_api.problems import Problem, invalid_parameter, proble
 from spanhouse_query.http_api.shared_work import SharedWork
 from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_query.metrics.promql import QueryError
+from spanhouse_query.metrics.promql.errors import ExpressionTooLarge
 
 _PATH = "/api/v1/metrics/stream"
 # New readers are refused while the newest evaluation has failed, so a short outage must not count for a long interval.
@@ -167,6 +168,8 @@ class Subscriptions:
                 await operations.recent_data(context, INSTANT_QUERY.signals, is_live=True).store()
                 try:
                     response = await INSTANT_QUERY.bound_handler(context, parameters)
+                except ExpressionTooLarge as error:
+                    raise query_too_large(str(error), parameter="query") from None
                 except QueryError as error:
                     raise invalid_parameter("query", str(error)) from None
         assert isinstance(response, Response)  # noqa: S101 - the handlers of Prometheus' API encode their answers

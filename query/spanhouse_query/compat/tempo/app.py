@@ -12,7 +12,7 @@ from spanhouse_query.filters.traceql import MetricsCalculation, MetricsQuery, Se
 from spanhouse_query.http_api.adapter import EndpointAdapter
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import NoParameters, Parameters
-from spanhouse_query.http_api.problems import Problem, invalid_parameter
+from spanhouse_query.http_api.problems import Problem, filter_problem
 
 # Clients choose their requests by it.
 _TEMPO_VERSION = "2.9.0"
@@ -43,11 +43,11 @@ class TempoAdapter(EndpointAdapter):
 
 
 def parse_query(text: str) -> SearchQuery | MetricsQuery | MetricsCalculation:
-    """Parse a TraceQL query. Raises Problem (400) with the position of the error for invalid syntax."""
+    """Parse a TraceQL query. Raises Problem with the position of the error."""
     try:
         return parse(text)
     except FilterError as error:
-        raise invalid_parameter("q", f"invalid TraceQL query: {error}", position=error.position) from error
+        raise filter_problem("q", error, "invalid TraceQL query: ") from error
 
 
 class BuildInfo(BaseModel):

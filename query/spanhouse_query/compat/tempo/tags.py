@@ -14,7 +14,7 @@ from spanhouse_query.filters.traceql import MetricsCalculation, MetricsQuery, Se
 from spanhouse_query.filters.traceql.names import INTRINSICS, parse_name
 from spanhouse_query.filters.values import has_value
 from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.problems import invalid_parameter
+from spanhouse_query.http_api.problems import filter_problem, invalid_parameter
 from spanhouse_query.traces.attribute_sample import SAMPLE_SIZE, query_sample, sample_values
 
 _TYPES = {"i": "int", "b": "bool", "d": "float"}
@@ -79,7 +79,7 @@ async def tempo_tag_values_v2(context: RequestContext, parameters: ValuesParamet
     try:
         name = parse_name(tokenize(parameters.tag, TRACEQL)[0])
     except FilterError as error:
-        raise invalid_parameter("tag", str(error)) from error
+        raise filter_problem("tag", error) from error
     if name is None:
         detail = f"tag {parameters.tag!r} is not a name in TraceQL, such as resource.service.name or status"
         raise invalid_parameter("tag", detail)

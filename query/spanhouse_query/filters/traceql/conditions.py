@@ -147,7 +147,7 @@ class Conditions:
             return _constant(left, operator, right)
         self._calculations += 1
         if self._calculations > _MAX_CALCULATIONS:
-            raise operator.error(f"at most {_MAX_CALCULATIONS} calculations")
+            raise operator.exceeds(f"{_MAX_CALCULATIONS} calculations")
         return Calculation(cast("Sign", operator.text), _term(left, operator), _term(right, operator))
 
     def _negate(self, minus: Token, operand: Operand) -> Operand:

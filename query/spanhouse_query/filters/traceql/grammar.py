@@ -16,7 +16,6 @@ from typing import cast
 
 from spanhouse_runtime.type_aliases import literals
 
-from spanhouse_query.filter_error import FilterError
 from spanhouse_query.filters.ast import (
     Aggregate,
     And,
@@ -125,7 +124,7 @@ class _Spansets:
     def _check_size(self, node: Node) -> Node:
         """Return the condition, or raise FilterError if it is too large, because operators such as && repeat it."""
         if len(list(islice(leaves(node), _MAX_CONDITIONS + 1))) > _MAX_CONDITIONS:
-            raise FilterError(self._tokens.next.position, "a query with too many conditions", ["fewer spansets"])
+            raise self._tokens.next.exceeds(f"{_MAX_CONDITIONS} conditions, and operators between spansets repeat them")
         return node
 
 
@@ -187,7 +186,7 @@ class _Pipeline:
         sign = self._tokens.accept(*signs)
         self._stages += bool(sign)
         if self._stages > _MAX_STAGES:
-            raise self._tokens.next.error(f"at most {_MAX_STAGES} stages")
+            raise self._tokens.next.exceeds(f"{_MAX_STAGES} stages")
         return sign
 
     def _stage(self) -> None:
@@ -219,7 +218,7 @@ class _Pipeline:
     def _name(self, parse_name: Callable[[Tokens], Field | Attribute]) -> Field | Attribute:
         self._names += 1
         if self._names > _MAX_STAGE_NAMES:
-            raise self._tokens.next.error(f"at most {_MAX_STAGE_NAMES} names in all stages")
+            raise self._tokens.next.exceeds(f"{_MAX_STAGE_NAMES} names in all stages")
         return parse_name(self._tokens)
 
     def _aggregate(self, function: Function) -> None:
@@ -264,7 +263,7 @@ class _Arithmetic:
         start = self._tokens.next
         self._metrics += 1
         if self._metrics > _MAX_METRICS:
-            raise start.error(f"at most {_MAX_METRICS} metrics")
+            raise start.exceeds(f"{_MAX_METRICS} metrics")
         query = _Pipeline(self._tokens).parse()
         if isinstance(query, SearchQuery) or query.metric.selection:
             raise start.error("a metric other than compare()")
@@ -275,5 +274,5 @@ class _Arithmetic:
             return calculate(left, operator, right)
         self._calculations += 1
         if self._calculations > _MAX_CALCULATIONS:
-            raise operator.error(f"at most {_MAX_CALCULATIONS} calculations")
+            raise operator.exceeds(f"{_MAX_CALCULATIONS} calculations")
         return MetricsCalculation(cast("ArithmeticOperator", operator.text), left, right)

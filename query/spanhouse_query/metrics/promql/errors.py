@@ -13,8 +13,15 @@ class QueryError(Exception):
 class BadExpression(QueryError):
     """An error in a PromQL expression or in another parameter of the query."""
 
-    error_type = "bad_data"
+    error_type: ClassVar[Literal["bad_data", "execution"]] = "bad_data"
     status = 400
+
+
+class ExpressionTooLarge(BadExpression):
+    """An expression that exceeds a limit. The message names it."""
+
+    error_type = "execution"
+    status = 422
 
 
 class Unsupported(QueryError):

@@ -8,7 +8,7 @@ from typing import Any
 
 import promql_parser as nodes
 
-from spanhouse_query.metrics.promql.errors import BadExpression
+from spanhouse_query.metrics.promql.errors import BadExpression, ExpressionTooLarge
 from spanhouse_query.metrics.promql.modifiers import MODIFIER_LABEL, mark_modifiers
 from spanhouse_query.metrics.promql.regex import check_parentheses, estimate_compilation
 from spanhouse_query.metrics.series import METRIC_NAME, Matcher, Selector, Steps
@@ -75,7 +75,9 @@ def parse(text: str) -> nodes.Expr:
 
 def _check_count(count: int, description: str, limit: int) -> None:
     if count > limit:
-        raise BadExpression(f'invalid parameter "query": it has {count} {description}, and can have at most {limit}')
+        raise ExpressionTooLarge(
+            f'invalid parameter "query": it has {count} {description}, and can have at most {limit}'
+        )
 
 
 def _check_regexes(literals: Iterable[str], nesting: int) -> None:
@@ -87,7 +89,7 @@ def _check_regexes(literals: Iterable[str], nesting: int) -> None:
             microseconds += estimate_compilation(literal if string is None else string.val)
         microseconds += nesting * _MICROSECONDS_PER_COPY
     if microseconds > _MAX_REGEX_MICROSECONDS:
-        raise BadExpression(
+        raise ExpressionTooLarge(
             'invalid parameter "query": its regular expressions exceed the limit for their compiled size; '
             r"use fewer of them, fewer repetitions or operators, or [a-z] instead of \w"
         )

@@ -8,7 +8,7 @@ from spanhouse_runtime.units import MILLISECOND_NS
 from spanhouse_query.filters import FilterError
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
-from spanhouse_query.http_api.problems import invalid_parameter
+from spanhouse_query.http_api.problems import filter_problem
 from spanhouse_query.metrics.identity.services import series_table
 from spanhouse_query.metrics.queries.grouping import format_attribute, parse_attribute
 from spanhouse_query.metrics.queries.series_selection import series_condition
@@ -158,7 +158,7 @@ async def metrics_attribute_values(
     try:
         attribute = parse_attribute(parameters.key)
     except FilterError as error:
-        raise invalid_parameter("key", str(error), position=error.position) from error
+        raise filter_problem("key", error) from error
     condition, sql_parameters = await _series_condition(context, parameters)
     sql = values_sql(await series_table(context.reader), condition, attribute.scope)
     rows = await context.reader.rows(sql, sql_parameters, key=attribute.key, limit=parameters.limit)

@@ -136,7 +136,7 @@ def test_finds_traces_that_start_in_the_range(shop):
 def test_error_explains_the_faulty_parameter(shop, parameters, words):
     response = shop.response("/tempo/api/search", parameters, tenant="shop")
 
-    assert response.status_code == 400
+    assert response.status_code == (422 if "at most" in words else 400)
     assert words in response.text
 
 

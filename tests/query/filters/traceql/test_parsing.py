@@ -235,7 +235,7 @@ def test_parses_arithmetic_between_metrics(text, query):
         ("{ nestedSetLeft = 1 }", 2, "nestedSetLeft"),
         ("{} | ({} > {})", 5, "( after |"),
         ("{} | by(traceDuration)", 8, "traceDuration here"),
-        ("{} " + "&>> {} " * 20, 45, "too many conditions"),
+        ("{} " + "&>> {} " * 20, 45, "at most 100 conditions"),
         (">>".join(["{}"] * 10), 34, "at most 8 relations"),
         ("{ " + "(" * 50, 41, "levels"),
         ("(" * 50, 40, "levels"),

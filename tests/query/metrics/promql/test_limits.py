@@ -49,10 +49,10 @@ def test_large_result_is_rejected_before_samples_are_read(service, tenant, query
     ("query", "answer"),
     [
         ("+".join(["1"] * 401), (200, None)),
-        ("+".join(["1"] * 402), (400, "bad_data")),
-        ("(" * 150_000 + "1" + ")" * 150_000, (400, "bad_data")),
+        ("+".join(["1"] * 402), (422, "execution")),
+        ("(" * 150_000 + "1" + ")" * 150_000, (422, "execution")),
         ("abs(" * 300 + "vector(1)" + ")" * 300, (422, "execution")),
-        ("up{" + 'a=~"b",' * 15_000 + "}", (400, "bad_data")),
+        ("up{" + 'a=~"b",' * 15_000 + "}", (422, "execution")),
     ],
     ids=["many operators", "too many operators", "brackets", "functions", "matchers"],
 )
