@@ -21,7 +21,7 @@ from spanhouse_query.compat.loki.streams import read_streams
 from spanhouse_query.http_api.answers import Answer, Limit
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.logs.records import RecordLimit
-from spanhouse_query.store_access.compute_budget import check_deadline
+from spanhouse_query.store_access.compute_budget import check_deadline, stops_at_deadline
 
 _NUMBER = r"[0-9]+(?:\.[0-9]+)?"
 # A field has the first type that all its values have.
@@ -112,6 +112,7 @@ def _answer(
     return DetectedFields(fields=list(fields[:limit]), values=list(values[:limit]), limit=limit, warnings=warnings)
 
 
+@stops_at_deadline
 async def _read_sample(context: RequestContext, parameters: LokiFieldsParameters) -> tuple[list[Any], list[str]]:
     """Return the streams of the newest records after parsing, and warnings."""
     query = parse_log_query(parameters.query)

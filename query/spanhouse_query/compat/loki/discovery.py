@@ -22,6 +22,7 @@ from spanhouse_query.filters import LOG
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.metrics.promql import BadExpression
 from spanhouse_query.metrics.series import identity
+from spanhouse_query.store_access.compute_budget import stops_at_deadline
 from spanhouse_query.store_access.time_range import TimeRange
 from spanhouse_query.traces.resources import read_resources
 
@@ -74,6 +75,7 @@ def _stream_sql(pipeline: Pipeline) -> str:
     return f"[toString(resource_id), {', '.join(map(pipeline.stored.metadata, STREAM_ATTRIBUTES))}]"
 
 
+@stops_at_deadline
 async def _read_distinct(
     context: RequestContext, text: str, parameters: LokiRange, output: Callable[[Pipeline], str], limit: str = ""
 ) -> list[Any]:
@@ -85,6 +87,7 @@ async def _read_distinct(
         time_range = TimeRange(max(0, time_range.start - _AROUND_INSTANT), time_range.end + _AROUND_INSTANT)
     within = await records_within(reader, query, time_range)
     pipeline, value = await Pipeline.prepare(reader, query, within, output)
+    value = pipeline.statement.resolve(value)
     where = await pipeline.statement.where(reader, value)
     rows = await reader.rows(f"SELECT DISTINCT {value} AS value FROM logs WHERE {where.sql} {limit}", where.parameters)
     return [row["value"] for row in rows]

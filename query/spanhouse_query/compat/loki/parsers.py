@@ -1,18 +1,22 @@
 """SQL for the labels that parsers extract from a line."""
 
 import re
+from collections.abc import Sequence
 from dataclasses import dataclass
+from itertools import groupby
 
 from spanhouse_query.compat.loki.labels import label_of, label_sql
 from spanhouse_query.compat.loki.lines import HAS_LEVEL, HAS_MESSAGE, IS_STRUCTURED, LACKS_JSON_TEXT, Line
 from spanhouse_query.compat.loki.metadata import IDS, is_metadata
-from spanhouse_query.compat.loki.pairs import EXTRACTED, value_of
+from spanhouse_query.compat.loki.pairs import EXTRACTED, first_of_each_name, value_of
 from spanhouse_query.compat.loki.statement import Statement, first_text, let
 from spanhouse_query.compat.loki.stored_labels import StoredLabels
 from spanhouse_query.compat.loki.syntax import Captures, JsonPath
 from spanhouse_query.filters.log_keys import ID_KEYS, LEVEL_KEYS, MESSAGE_KEYS, STACK_KEYS
 
 _MAX_JSON_DEPTH = 10
+# Each of these is searched for a label, which is faster than to read all of its labels.
+_MAX_SEPARATE_PARSERS = 3
 # The end of a key, and its number. The first character rules out a quote that is escaped or opens a string.
 _NUMBER_MEMBER = r'([^\\:,\[{\s]"\s*:\s*)(-?\d[\d.eE+-]*)'
 # A lambda that used `pair` would get a copy of the whole object for each member.
@@ -199,4 +203,34 @@ class CapturedText:
         return f"extractGroups({text}, {self.line.statement.bind(self.captures.regex)})"
 
 
-type ParsedText = JsonText | StoredJson | LogfmtText | CapturedText
+@dataclass(frozen=True, slots=True)
+class JoinedTexts:
+    """The labels of several parsers in one array. To read a label from it does not repeat each parser."""
+
+    statement: Statement
+    array: str
+
+    def value(self, name: str) -> str:
+        return value_of(self.statement.bind(name), self.array)
+
+    def pairs(self) -> str:
+        return self.array
+
+
+type ParsedText = JsonText | StoredJson | LogfmtText | CapturedText | JoinedTexts
+
+
+def add_parser(statement: Statement, earlier: Sequence[ParsedText], parser: ParsedText) -> list[ParsedText]:
+    """Return the parsers of a pipeline with one more. Many are joined, or the SQL would grow with its square."""
+    parsers = list(dict.fromkeys([*earlier, parser]))
+    if len(parsers) <= _MAX_SEPARATE_PARSERS and not any(isinstance(text, JoinedTexts) for text in parsers):
+        return parsers
+    joined: list[ParsedText] = []
+    for is_stored, group in groupby(parsers, lambda text: isinstance(text, StoredJson)):
+        texts = list(group)
+        if is_stored or len(texts) == 1:  # the pairs of StoredJson lack the lists that its values have
+            joined += texts
+        else:
+            pairs = first_of_each_name(f"arrayConcat({', '.join(text.pairs() for text in texts)})")
+            joined.append(JoinedTexts(statement, statement.share(pairs)))
+    return joined

@@ -21,7 +21,7 @@ from spanhouse_query.filters.log_patterns import constant_parts
 from spanhouse_query.http_api.answers import Answer
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.logs.shapes import MAX_SHAPES, Shape, read_shapes
-from spanhouse_query.store_access.compute_budget import check_deadline
+from spanhouse_query.store_access.compute_budget import check_deadline, stops_at_deadline
 
 _MAX_PATTERNS = 300
 _MAX_STEPS = 500
@@ -63,6 +63,7 @@ class LokiPatterns(Answer):
     warnings: list[str]
 
 
+@stops_at_deadline
 async def loki_patterns(context: RequestContext, parameters: LokiPatternsParameters) -> LokiPatterns:
     reader, query, time_range = context.reader, parse_log_query(parameters.query), parameters.range
     reader.time_range = time_range

@@ -6,12 +6,20 @@ from dataclasses import replace
 from spanhouse_query.compat.loki import syntax
 from spanhouse_query.compat.loki.conditions import comparison_sql, has_address_sql, matches, matches_sql, number_sql
 from spanhouse_query.compat.loki.ip_filters import IpFilterChain, has_ip_filter
-from spanhouse_query.compat.loki.labels import LEVEL
+from spanhouse_query.compat.loki.labels import LEVEL, SERVICE
 from spanhouse_query.compat.loki.lines import Line
 from spanhouse_query.compat.loki.metadata import IDS
 from spanhouse_query.compat.loki.pairs import EXTRACTED, NO_PAIRS, first_of_each_name, rename_clashes, value_of
-from spanhouse_query.compat.loki.parsers import CapturedText, JsonText, LogfmtText, PackedText, ParsedText, StoredJson
-from spanhouse_query.compat.loki.statement import Statement, any_of, first_text, let, limit_length
+from spanhouse_query.compat.loki.parsers import (
+    CapturedText,
+    JsonText,
+    LogfmtText,
+    PackedText,
+    ParsedText,
+    StoredJson,
+    add_parser,
+)
+from spanhouse_query.compat.loki.statement import Statement, any_of, first_text, let
 from spanhouse_query.compat.loki.stored_labels import StoredKeys, StoredLabels
 from spanhouse_query.compat.loki.templates import FAILED, LINE, TIMESTAMP, LineTemplate
 from spanhouse_query.filters.compile import Condition
@@ -60,8 +68,8 @@ class Pipeline:
             self.stored.members = "hidden"
         for stage in query.stages:
             self.apply(stage)
-            self.statement.share(self.line.text)
-            limit_length("".join((*self.statement.conditions, *self.assigned.values())))
+            self.line = replace(self.line, text=self.statement.share(self.line.text))
+            self.assigned = {name: self.statement.share(text) for name, text in self.assigned.items()}
 
     @classmethod
     async def prepare[T](
@@ -80,9 +88,11 @@ class Pipeline:
     def _value(self, name: str) -> str:
         if name in (ERROR, ERROR_DETAILS) and name not in self.assigned:
             cases = (f"{sql}, '{error if name == ERROR else ERRORS[error]}', " for sql, error in self.errors)
-            return limit_length(f"multiIf({''.join(cases)}'')") if self.errors else "''"
+            return f"multiIf({''.join(cases)}'')" if self.errors else "''"
         if self._hides_attribute(name):
             return self._before_parser(name)
+        if name == SERVICE:  # it is never empty
+            return self.stored.stream(name)
         if name.endswith(EXTRACTED):
             if self.parsers:
                 return first_text(self.stored.stream(name), value_of(self.statement.bind(name), self.record_pairs()))
@@ -95,7 +105,8 @@ class Pipeline:
         """Return SQL for the names and values of the labels from metadata and from `parsers`."""
         parsed = NO_PAIRS
         if self.parsers:
-            parsed = first_of_each_name(f"arrayConcat({', '.join(parser.pairs() for parser in self.parsers)})")
+            arrays = (self.statement.share(parser.pairs()) for parser in self.parsers)
+            parsed = first_of_each_name(f"arrayConcat({', '.join(arrays)})")
         if not self.has_stored_labels:
             return parsed
         metadata = first_of_each_name(self.stored.metadata_pairs())
@@ -163,7 +174,7 @@ class Pipeline:
         """Return the SQL for the value that a further parser does not replace."""
         if name in self.assigned:
             return self.assigned[name]
-        parsed = [parser.value(name) for parser in self.parsers]
+        parsed = [self.statement.share(parser.value(name)) for parser in self.parsers]
         if self.has_stored_labels and self.parsers and isinstance(self.parsers[0], StoredJson):
             return first_text(self.stored.stream(name), *parsed)  # the attributes that it reads include the metadata
         return first_text(self._sent(name), *parsed)
@@ -203,15 +214,14 @@ class Pipeline:
                 self.line = Line(statement, first_text(json.at(("_entry",)), line.as_sent()), is_stored=False)
 
     def _extract(self, name: str, text: str) -> None:
-        self.statement.share(text)
+        text = self.statement.share(text)
         if (sent := self._sent(name)) != "''":
             self.assigned[name + EXTRACTED] = f"if({sent} = '', '', {text})"
         self.assigned[name] = first_text(self._before_parser(name), text)
 
     def _extract_all(self, parser: ParsedText) -> None:
         self.assigned = {name: first_text(text, parser.value(name)) for name, text in self.assigned.items()}
-        self.parsers.append(parser)
-        self.statement.share(parser.pairs())
+        self.parsers = add_parser(self.statement, self.parsers, parser)
 
     def _assign(self, name: str, source: LineTemplate | str) -> None:
         if isinstance(source, LineTemplate):
@@ -227,11 +237,11 @@ class Pipeline:
         bind = self.statement.bind
         if (parts := template.as_concatenation()) is not None:
             texts = (bind(part) if isinstance(part, str) else inputs[part.name] for part in parts)
-            return limit_length(f"concat({''.join(f'{text}, ' for text in texts)}'')")
+            return f"concat({''.join(f'{text}, ' for text in texts)}'')"
         subject = "the inputs or results of a template with functions"
-        result = self.statement.look_up([*inputs.values()], template.expand, subject)
+        result = self.statement.share(self.statement.look_up([*inputs.values()], template.expand, subject))
         self.errors.append((f"{result} = {bind(FAILED)}", "TemplateFormatErr"))
-        return limit_length(f"coalesce(nullIf({result}, {bind(FAILED)}), {after_failure})")
+        return f"coalesce(nullIf({result}, {bind(FAILED)}), {after_failure})"
 
     def _drop(self, label: str | Matcher) -> None:
         if label == ERROR:
@@ -242,7 +252,7 @@ class Pipeline:
             is_negated = label.operator.startswith("!")
             self.errors = [(sql, error) for sql, error in self.errors if matches(label, error) == is_negated]
         else:
-            self.assigned[label.name] = limit_length(f"if({self._passes(label)}, '', {self.value(label.name)})")
+            self.assigned[label.name] = f"if({self._passes(label)}, '', {self.value(label.name)})"
 
     def _keep(self, labels: Sequence[str | Matcher]) -> None:
         assigned: dict[str, str] = {}
@@ -258,7 +268,7 @@ class Pipeline:
             case syntax.Connective("OR", operands):
                 return self._passes_any(operands)
             case syntax.Connective(_, operands):
-                return limit_length(f"({' AND '.join(map(self._passes, operands))})")
+                return f"({' AND '.join(map(self._passes, operands))})"
             case syntax.IpFilter() if self._assumes_error:
                 return "true"
             case syntax.IpFilter(name, addresses, is_negated):
@@ -290,14 +300,14 @@ class Pipeline:
             conditions.append(passes)
         if error_sql:
             self.errors.append((self.statement.share(error_sql), "LabelFilterErr"))
-        return limit_length(any_of(*conditions))
+        return any_of(*conditions)
 
     def _matches(self, matcher: Matcher) -> str:
         name, text = matcher.name, self.value(matcher.name)
         if self._hides_attribute(name) or name in (ERROR, ERROR_DETAILS):
             return matches_sql(self.statement, matcher, text)
         stream = self.stored.stream(name)
-        is_stored = text == first_text(stream, self.stored.record(name))
+        is_stored = name == SERVICE or text == self.statement.share(first_text(stream, self.stored.record(name)))
         conditions = [self.stored.matches(matcher) if is_stored else matches_sql(self.statement, matcher, text)]
         if name == "level" and not matches(matcher, ""):  # a derived level has its usual name and that of the line
             levels = (LEVEL, "severity_text", self.stored.attribute(name))

@@ -22,15 +22,16 @@ from spanhouse_query.http_api.parameters import MAX_POINTS
 from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.metrics.clickhouse.matchers import match_groups
 from spanhouse_query.metrics.promql import LOOKBACK, BadExpression
+from spanhouse_query.metrics.promql.errors import ExpressionTooLarge
 from spanhouse_query.metrics.promql.formatting import charge_labels, charge_values, format_numbers
 from spanhouse_query.metrics.promql.functions import FUNCTIONS
 from spanhouse_query.metrics.promql.parser import selector_of
 from spanhouse_query.metrics.promql.selectors import SelectorReader
 from spanhouse_query.metrics.promql.values import Scalar, String
 from spanhouse_query.metrics.promql.worker_thread import EventLoopCaller, run_in_worker
-from spanhouse_query.metrics.series import Grouping, Matrix, Steps, WindowQuery, identity
+from spanhouse_query.metrics.series import Grouping, Matrix, Selector, Steps, WindowQuery, identity
 from spanhouse_query.metrics.series.annotations import Annotations, collect_annotations
-from spanhouse_query.store_access.compute_budget import within_deadline
+from spanhouse_query.store_access.compute_budget import stops_at_deadline, within_deadline
 from spanhouse_query.store_access.time_range import MAX_STORED_TIME, TimeRange
 
 _DEFAULT_POINTS = 250
@@ -65,7 +66,7 @@ async def loki_query(context: RequestContext, parameters: LokiInstantParameters)
 
 async def _list_records(context: RequestContext, query: LogQuery, parameters: LokiRangeParameters) -> LokiAnswer:
     is_descending = parameters.direction == "backward"
-    result, is_late = await read_streams(
+    result, is_late = await stops_at_deadline(read_streams)(
         context, query, parameters.range, parameters.limit, is_descending=is_descending, interval=parameters.interval
     )
     warnings = []
@@ -85,14 +86,18 @@ def _steps(parameters: LokiRangeParameters) -> Steps:
 
 
 class _LogRanges(SelectorReader):
-    """Gives an evaluator the range functions of LogQL instead of stored series."""
+    """Gives an evaluator the range functions of LogQL instead of stored series. Equal ones are read once."""
 
     def __init__(self, context: RequestContext, call: EventLoopCaller) -> None:
         self._context = context
         self._match_groups = partial(match_groups, context.reader)
         self._call = call
         self.lookback = LOOKBACK
-        self.has_empty_range = False
+        self._results: dict[tuple[Selector, Steps, Grouping | None], Matrix] = {}
+
+    @property
+    def has_empty_range(self) -> bool:
+        return any(not matrix.labels for matrix in self._results.values())
 
     def match_groups(self, texts: Sequence[str], expression: str) -> Mapping[str, Sequence[str] | None]:
         try:
@@ -102,9 +107,10 @@ class _LogRanges(SelectorReader):
         return super().match_groups(texts, expression)
 
     def evaluate(self, node: VectorSelector, query: WindowQuery, grouping: Grouping | None = None) -> Matrix:
-        matrix = self._call(partial(read_log_range, self._context, selector_of(node), query.steps, grouping))
-        self.has_empty_range |= not matrix.labels
-        return matrix
+        key = selector_of(node), query.steps, grouping
+        if key not in self._results:
+            self._results[key] = self._call(partial(read_log_range, self._context, *key))
+        return self._results[key]
 
 
 async def _evaluate(context: RequestContext, tree: Expr, steps: Steps, *, is_instant: bool) -> LokiAnswer:
@@ -128,7 +134,7 @@ async def _evaluate(context: RequestContext, tree: Expr, steps: Steps, *, is_ins
     try:
         result_type, result = await within_deadline(run_in_worker(evaluate))
     except _TooManySeries as error:
-        raise BadExpression("; ".join([str(error), *await find_pitfalls(context, tree)])) from None
+        raise ExpressionTooLarge("; ".join([str(error), *await find_pitfalls(context, tree)])) from None
     warnings = []
     if not result:
         warnings = await _explain(context, tree)

@@ -24,6 +24,7 @@ from spanhouse_query.compat.loki.translation import LogRange
 from spanhouse_query.filters import LOG
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.metrics.promql import BadExpression
+from spanhouse_query.metrics.promql.errors import ExpressionTooLarge
 from spanhouse_query.metrics.series import Grouping, Labels, Matrix, Selector, Steps, drop_name
 from spanhouse_query.metrics.series.aggregation import aggregate
 from spanhouse_query.metrics.series.annotations import add_warning
@@ -165,7 +166,7 @@ def _outputs(log_range: LogRange, pipeline: Pipeline) -> _Outputs:
         errors.append((any_of(*(is_from_line(pipeline.statement.bind(key)) for key in keys)), _MISSING_PARSER))
     ranks = "".join(f", if({sql}, {_REPORTED_ERRORS.index(error)}, 0)" for sql, error in errors)
     expressions = (texts, stream, parsed, f"toFloat64({sample or 1})", f"greatest(0{ranks})")
-    return _Outputs(names, *map(pipeline.statement.shorten, expressions))
+    return _Outputs(names, *map(pipeline.statement.resolve, expressions))
 
 
 def _other_labels(pipeline: Pipeline, names: Sequence[str]) -> tuple[str, str]:
@@ -212,7 +213,7 @@ LIMIT {_MAX_SERIES + 1}"""
 
 def _check(rows: Sequence[_Row], steps: Steps) -> None:
     if len(rows) > _MAX_SERIES or sum(len(row.times) for row in rows) > _MAX_BUCKETS:
-        raise BadExpression(
+        raise ExpressionTooLarge(
             f"a range function has more than {_MAX_SERIES:,} series or {_MAX_BUCKETS:,} values; "
             "name fewer labels with by (…) or keep, or use a longer step"
         )

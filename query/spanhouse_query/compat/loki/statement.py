@@ -1,12 +1,14 @@
 """The conditions and parameters of the SQL for a pipeline, and the values in it that only Python can compute."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from itertools import filterfalse
 from typing import Any
 
 import orjson
 from anyio import to_thread
 
+from spanhouse_query.compat.loki.shared_values import SharedValues, check_length, has_names
 from spanhouse_query.filters.compile import Condition
 from spanhouse_query.store_access.compute_budget import ComputationTooLarge, charge_text, check_deadline
 from spanhouse_query.store_access.reader import Reader
@@ -15,10 +17,6 @@ _MAX_LOOKUP_ROWS = 50_000
 _MAX_LOOKUP_BYTES = 16 << 20
 # ClickHouse cannot be interrupted while it analyses a statement.
 _MAX_SQL_LENGTH = 250_000
-_MAX_LENGTH_WITH_REPEATS = 3_000_000
-# Short SQL keeps its repeats, because a shared value is also computed for the records that do not need it.
-_MIN_LENGTH_TO_SHORTEN = 30_000
-_MIN_SHARED_LENGTH = 300
 _RESULTS = "the results of templates"
 
 
@@ -38,18 +36,18 @@ class _Lookup:
     conditions: tuple[str, ...]
 
 
-class Statement:
+class Statement(SharedValues):
     """The SQL of a LogQL pipeline while it is built.
 
     conditions: on the rows of `logs`.
     """
 
     def __init__(self, within: Condition) -> None:
+        super().__init__()
         self.conditions = [within.sql]
         self.parameters = dict(within.parameters)
         self._placeholders: dict[tuple[str, str], str] = {}
         self._lookups: dict[tuple[str, object], _Lookup] = {}
-        self._shared: set[str] = set()
         self._result_bytes = 0
 
     def bind(self, value: Any, type_: str = "String") -> str:
@@ -57,30 +55,6 @@ class Statement:
         name = self._placeholders.setdefault((repr(value), type_), f"v{len(self._placeholders)}")
         self.parameters[name] = value
         return f"{{{name}:{type_}}}"
-
-    def share(self, sql: str) -> str:
-        """Return an expression, and allow `shorten` to name it. It must depend only on a row of `logs`."""
-        if len(sql) >= _MIN_SHARED_LENGTH:
-            self._shared.add(sql)
-        return sql
-
-    def shorten(self, sql: str) -> str:
-        """Return an equal expression. If it is long, the shared parts that it repeats become arguments of lambdas."""
-        if len(limit_length(sql)) < _MIN_LENGTH_TO_SHORTEN:
-            return sql
-        values: dict[str, str] = {}
-        longest_first = sorted(self._shared, key=lambda part: (-len(part), part))
-        for number, part in enumerate(longest_first):
-            uses_in_values = sum(value.count(part) for value in values.values())
-            if sql.count(part) + uses_in_values < 2:
-                continue
-            if uses_in_values:  # an argument can only use the names of an outer lambda
-                sql = _let_all(values, sql)
-                values = {}
-            name = f"shared{number}"
-            values[name] = part
-            sql = sql.replace(part, name)
-        return _let_all(values, sql)
 
     def look_up(
         self, inputs: Sequence[str], convert: Callable[[Sequence[str]], str], subject: str, table: str = "logs"
@@ -96,8 +70,9 @@ class Statement:
         return f"transform(cityHash64({array}), {{{name}_keys:Array(UInt64)}}, {{{name}_texts:Array(String)}}, '')"
 
     async def where(self, reader: Reader, outputs: str = "") -> Condition:
-        """Return the condition, with all parameters that it and the SQL in `outputs` need."""
-        sql = limit_length(self._join(self.conditions) + outputs, _MAX_SQL_LENGTH)
+        """Return the condition, with all parameters that it and the resolved SQL in `outputs` need."""
+        sql = self._join(self.conditions) + outputs
+        check_length(len(sql), _MAX_SQL_LENGTH)
         conditions = list(self.conditions)
         for lookup in self._lookups.values():
             if f"{{{lookup.name}_keys:" not in sql:
@@ -111,16 +86,15 @@ class Statement:
     def _join(self, conditions: Sequence[str]) -> str:
         """Join conditions with AND. Those without shared parts stay outside of lambdas, where indexes can see them."""
         sql = " AND ".join(conditions)
-        if len(sql) < _MIN_LENGTH_TO_SHORTEN:
-            return sql
-        inside = [condition for condition in conditions if any(part in condition for part in self._shared)]
-        outside = [condition for condition in conditions if condition not in inside]
-        return " AND ".join([*outside, self.shorten(" AND ".join(inside) or "true")])
+        if self.is_short(sql):
+            return self.resolve(sql)
+        inside = " AND ".join(filter(has_names, conditions)) or "true"
+        return " AND ".join([*filterfalse(has_names, conditions), self.resolve(inside)])
 
     async def _fill(self, reader: Reader, lookup: _Lookup) -> None:
         sql = f"""
 SELECT cityHash64(inputs), inputs
-FROM (SELECT DISTINCT {self.shorten(lookup.inputs)} AS inputs FROM {lookup.table} WHERE {self._join(lookup.conditions)})
+FROM (SELECT DISTINCT {self.resolve(lookup.inputs)} AS inputs FROM {lookup.table} WHERE {self._join(lookup.conditions)})
 LIMIT {_MAX_LOOKUP_ROWS + 1}"""
         settings = {"max_result_bytes": 2 * _MAX_LOOKUP_BYTES}
         # The results of earlier lookups are sent again.
@@ -146,33 +120,16 @@ def _convert_all(lookup: _Lookup, lines: Sequence[bytes]) -> tuple[list[int], li
     return keys, texts
 
 
-def limit_length(sql: str, limit: int = _MAX_LENGTH_WITH_REPEATS) -> str:
-    """Return SQL unless it is too long. Each stage repeats the SQL of those before it. Raises ComputationTooLarge."""
-    if len(sql) > limit:
-        raise ComputationTooLarge(
-            f"the pipeline is too complex: its SQL exceeds the limit of {limit:,} characters; "
-            "use fewer labels, or fewer stages that parse or format"
-        )
-    return sql
-
-
 def let(name: str, value: str, expression: str) -> str:
     """Return an SQL expression in which a name stands for a value, whose SQL then occurs only once."""
     return f"arrayMap({name} -> {expression}, [{value}])[1]"
-
-
-def _let_all(values: Mapping[str, str], expression: str) -> str:
-    if not values:
-        return expression
-    arrays = ", ".join(f"[{value}]" for value in values.values())
-    return f"arrayMap(({', '.join(values)}) -> {expression}, {arrays})[1]"
 
 
 def first_text(*texts: str) -> str:
     """Return SQL for the first text that is not empty."""
     *others, last = [text for text in dict.fromkeys(texts) if text != "''"] or ["''"]
     nullables = "".join(f"nullIf({text}, ''), " for text in others)
-    return limit_length(f"coalesce({nullables}{last})" if others else last)
+    return f"coalesce({nullables}{last})" if others else last
 
 
 def any_of(*conditions: str) -> str:

@@ -100,7 +100,7 @@ class StoredLabels:
             return first_text(self.metadata(name), LEVEL)
         if name == "level":
             return first_text(self.metadata(name), f"if(severity = 0, '', {LEVEL})", self.attribute(name))
-        return first_text(FIELDS.get(name, "''"), self.attribute(name))
+        return self._statement.share(first_text(FIELDS.get(name, "''"), self.attribute(name)))
 
     def metadata(self, name: str) -> str:
         if name not in LEVEL_LABELS:  # a search for other keys would double the cost of Grafana's volume of logs

@@ -17,7 +17,7 @@ from spanhouse_query.compat.loki.labels import (
     stream_labels,
     without_empty,
 )
-from spanhouse_query.compat.loki.pairs import EXTRACTED
+from spanhouse_query.compat.loki.pairs import EXTRACTED, NO_PAIRS
 from spanhouse_query.compat.loki.pipeline import ERROR, ERROR_DETAILS, Pipeline
 from spanhouse_query.compat.loki.words import find_requirements
 from spanhouse_query.filters import LOG
@@ -115,8 +115,8 @@ def merge_labels(stream: Mapping[str, str], record: Mapping[str, str], assigned:
 def _outputs_sql(pipeline: Pipeline) -> str:
     names = {*pipeline.assigned, ERROR, ERROR_DETAILS}
     assigned = ", ".join(f"({pipeline.statement.bind(name)}, {pipeline.value(name)})" for name in sorted(names))
-    parsed = pipeline.record_pairs() if pipeline.parsers else "[]"
-    return ", ".join(map(pipeline.statement.shorten, (pipeline.line.listed(), parsed, f"[{assigned}]")))
+    parsed = pipeline.record_pairs() if pipeline.parsers else NO_PAIRS
+    return pipeline.statement.resolve(f"({pipeline.line.listed()}, {parsed}, [{assigned}])")
 
 
 async def _read_outputs(
@@ -131,5 +131,5 @@ async def _read_outputs(
     sql = f"SELECT {POSITION}, {outputs} FROM logs WHERE {where.sql}"
     lines = await reader.json_lines(sql, settings=settings, **where.parameters)
     return await to_thread.run_sync(
-        lambda: {LogPosition(*row[:3]): _Output(*row[3:]) for row in map(orjson.loads, lines)}
+        lambda: {LogPosition(*row[:3]): _Output(*row[3]) for row in map(orjson.loads, lines)}
     )

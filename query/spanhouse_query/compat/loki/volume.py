@@ -13,6 +13,7 @@ from spanhouse_query.compat.loki.streams import records_within
 from spanhouse_query.filters.log_filter import LOG_MINUTES, RECORD_BYTES
 from spanhouse_query.http_api.answers import Limit
 from spanhouse_query.http_api.endpoint import RequestContext
+from spanhouse_query.store_access.compute_budget import stops_at_deadline
 
 # The same size as in the counts by minute.
 
@@ -26,6 +27,7 @@ class LokiVolumeParameters(LokiRange):
     aggregateBy: Literal["series"] = Field("series", description="Each combination of values has a result.")
 
 
+@stops_at_deadline
 async def loki_volume(context: RequestContext, parameters: LokiVolumeParameters) -> LokiAnswer:
     reader, query = context.reader, parse_log_query(parameters.query)
     selected = [matcher.name for matcher in query.selector]
@@ -33,16 +35,17 @@ async def loki_volume(context: RequestContext, parameters: LokiVolumeParameters)
     names = sorted(set(targets or selected or [SERVICE]))
     reader.time_range = parameters.range.align(MINUTE_NS)
     within = await records_within(reader, query, reader.time_range)
-    pipeline, texts = await Pipeline.prepare(reader, query, within, lambda stages: ", ".join(map(stages.value, names)))
+    pipeline, values = await Pipeline.prepare(reader, query, within, lambda stages: [*map(stages.value, names)])
+    texts = pipeline.statement.resolve(f"[{', '.join(values)}]")
     where = await pipeline.statement.where(reader, texts)
     table, size = "logs", RECORD_BYTES
     if {*names, *selected} == {SERVICE} and not query.stages and not reader.environment:
-        table, size, texts = LOG_MINUTES, "bytes", "service"
+        table, size, texts = LOG_MINUTES, "bytes", "[service]"
     reader.note_expiry("logs" if table == "logs" else "log counts", parameters.range.start)
     # As in Loki, a record counts only if it has all target labels.
     has_targets = "NOT has(texts, '')" if targets else "true"
     sql = f"""
-SELECT [{texts}]::Array(String) AS texts, sum({size}) AS volume FROM {table} WHERE {where.sql} AND {has_targets}
+SELECT {texts}::Array(String) AS texts, sum({size}) AS volume FROM {table} WHERE {where.sql} AND {has_targets}
 GROUP BY texts ORDER BY volume DESC, texts LIMIT {parameters.limit + 1}"""
     rows = await reader.rows(sql, where.parameters)
     result = []

@@ -1,8 +1,14 @@
 """Pipelines whose SQL would be too long if each stage repeated the line or the labels that it reads."""
 
 import json
+from unittest.mock import Mock
 
 import pytest
+from spanhouse_query.compat.loki import queries
+from spanhouse_query.compat.loki.logql import Grammar
+from spanhouse_query.compat.loki.pipeline import Pipeline
+from spanhouse_query.compat.loki.stored_labels import StoredKeys
+from spanhouse_query.filters.compile import Condition
 from spanhouse_storage import QueryLimits
 
 from tests.query.compat.loki.client import Loki
@@ -51,6 +57,64 @@ def test_many_filters_select_and_count_records(loki, parsers, stage, count):
     query = SELECTOR + parsers + repeat(stage, count)
     assert loki.seconds(query) == [0]
     assert loki.vector(f"sum(count_over_time({query} [1m]))") == {"": 1}
+
+
+@pytest.mark.parametrize(
+    ("stages", "count", "line"),
+    [
+        ('| logfmt | line_format "a={{.b}} b={{.a}}" | keep job', 33, "a=2 b=1"),
+        ('| logfmt | line_format "l#={{.b}} b=0"', 49, "l48=2 b=0"),
+        ('| logfmt | line_format "a={{.a}} b={{.b}} l#=#"', 49, "a=1 b=2 l48=48"),
+        ("| unpack", 99, "a=1 b=2"),
+    ],
+)
+def test_stages_that_each_read_the_line_several_times_have_their_result(service, tenant, stages, count, line):
+    loki = Loki(service, tenant)
+    loki.store({"web": ["a=1 b=2", "a=3 b=4"]}, {"job": "shop"})
+    query = f'{SELECTOR} {repeat(stages, count)} |= "{line}"'
+
+    assert [entry[:2] for entry in loki.entries(query)] == [(0, line)]
+    assert loki.vector(f"sum(bytes_over_time({query} [1m]))") == {"": len(line)}
+
+
+@pytest.mark.parametrize(
+    "stages",
+    [
+        '| logfmt | line_format "{{.a}}{{.b}}"',
+        '| json | line_format "{{.a_#}}{{__line__}}"',
+        '| regexp "(?P<l#>.)" | l# != "x"',
+        '| label_format a="{{.a}}{{.a}}" | a > 1',
+        '| json a="a" | drop a="#"',
+    ],
+)
+def test_sql_grows_in_proportion_to_the_stages(stages):
+    def measure(count):
+        query = Grammar(SELECTOR + repeat(stages, count) + '| a != "" |= "x"').log_query()
+        statement = Pipeline(query, Condition("true", {}), StoredKeys()).statement
+        return len(statement.resolve(" AND ".join(statement.conditions)))
+
+    assert measure(48) < 2.3 * measure(24)
+
+
+def test_labels_of_many_parsers_come_from_the_first_that_has_them(service, tenant):
+    loki = Loki(service, tenant)
+    loki.store({"web": ["a=1"]})
+    formats = ("a=2 b=2", '{"b":3,"c":{"d":3}}', 'c_d=4 e=""', "e=5 f=5")
+    stages = "| logfmt" + "".join(f"| line_format `{line}` | {'json' if '{' in line else 'logfmt'}" for line in formats)
+    query = '{service_name="web"}' + stages + '| line_format "{{.a}}{{.b}}{{.c_d}}{{.e}}{{.f}}{{.g}}"'
+
+    ((_, line, labels),) = loki.entries(query)
+
+    assert line == "".join(labels[name] for name in ("a", "b", "c_d", "e", "f")) == "12355"
+
+
+def test_equal_range_functions_are_read_once(loki, monkeypatch):
+    reads = Mock(wraps=queries.read_log_range)
+    monkeypatch.setattr(queries, "read_log_range", reads)
+    count = f"count_over_time({SELECTOR} [1m])"
+
+    assert loki.vector(f"sum({' + '.join([count] * 49)}) + sum({count})") == {"": 100}
+    assert reads.call_count == 2  # the second one is summed by the store
 
 
 def test_many_extracted_labels_have_their_values(loki):

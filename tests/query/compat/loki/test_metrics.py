@@ -136,4 +136,4 @@ def test_label_that_is_no_number_is_an_error_and_line_that_is_no_json_a_warning(
 def test_large_result_is_an_error_instead_of_a_part(loki, monkeypatch, limit):
     monkeypatch.setattr(ranges, limit, 3)
     response = loki.get(query=f"count(count_over_time({OF_CART} [1m]))")
-    assert (response.status_code, "name fewer labels" in response.text) == (400, True)
+    assert (response.status_code, "name fewer labels" in response.text) == (422, True)
