@@ -1,12 +1,17 @@
 import http.client
+import json
+import re
 import socket
 import threading
+from concurrent.futures import ThreadPoolExecutor
+from urllib.parse import urlencode
 
 import grpc
 import pytest
 from grpc_health.v1 import health_pb2, health_pb2_grpc
 
 from tests.support.command import running_server
+from tests.support.polling import eventually
 from tests.support.spans import request, span
 
 pytestmark = pytest.mark.slow
@@ -77,3 +82,23 @@ def test_incomplete_requests_are_answered_and_do_not_delay_the_shutdown(tmp_path
         end.set()
         assert "took too long" not in server.log
         assert "Traceback" not in server.log
+
+
+def test_stop_ends_slow_queries_with_the_errors_of_their_apis(tmp_path):
+    quantiles = " + ".join(["quantile_over_time(0.5, sin(vector(time()))[1500000s:1s])"] * 30)
+    counts = " + ".join(f'count_over_time({{a="b"}}{"|unpack|json" * 8} [{seconds}s])' for seconds in range(1, 51))
+    queries = {"/prometheus/api/v1/query": quantiles, "/loki/api/v1/query": counts}
+
+    with running_server("up", tmp_path / "data") as server, ThreadPoolExecutor() as threads:
+        requests = [
+            threads.submit(server.get, f"{path}?{urlencode({'query': text})}") for path, text in queries.items()
+        ]
+        eventually(lambda: re.search(rb"^spanhouse_query_requests_running 2", server.get("/metrics")[1], re.MULTILINE))
+        assert server.stop() == 0
+        prometheus, loki = (request.result() for request in requests)
+
+    message = "the service is stopping; try again"
+    assert prometheus[0] == 503
+    assert json.loads(prometheus[1]) == {"status": "error", "errorType": "unavailable", "error": message}
+    assert loki == (503, message.encode())
+    assert "Traceback" not in server.log

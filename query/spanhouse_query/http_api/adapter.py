@@ -31,6 +31,8 @@ from spanhouse_query.http_api.problems import (
     unknown_parameter,
 )
 
+ERROR_FORMAT = "error_format"
+"""In the state of a request, the function that converts a Problem to a response in the format of its API."""
 _FORM = "application/x-www-form-urlencoded"
 _MAX_WARNING_LENGTH = 200
 
@@ -89,6 +91,7 @@ class EndpointAdapter:
         return problem.response(request.url.path)
 
     async def _respond(self, request: Request) -> Response:
+        request.scope.setdefault("state", {})[ERROR_FORMAT] = self._error_response
         endpoint = self._endpoint
         warnings: list[str] = []
         headers: dict[str, str] = {}

@@ -3,12 +3,16 @@
 import asyncio
 import fcntl
 import termios
+from collections.abc import Callable
 from contextlib import suppress
 
 import anyio
-from spanhouse_query.http_api.problems import problem_from_error
+from spanhouse_query.http_api.adapter import ERROR_FORMAT
+from spanhouse_query.http_api.problems import Problem, problem_from_error
 from spanhouse_query.http_api.unsent_responses import FREE_BYTES, LARGE_BYTES, UNSENT, Recipient, no_room
 from spanhouse_storage import QueryCancelled
+from starlette.requests import Request
+from starlette.responses import Response
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 from uvicorn.protocols.http.flow_control import FlowControl
 
@@ -55,7 +59,7 @@ class ResponseWriter:
                 is_long_stream = message["status"] == 200 and not is_event_stream
                 size = int(headers.get(b"content-length", LARGE_BYTES * is_long_stream))
                 is_refused = not UNSENT.make_room(size, self._recipient.tenant)
-                await (no_room().response(scope["path"])(scope, receive, send) if is_refused else send(message))
+                await (_error_response(no_room(), scope)(scope, receive, send) if is_refused else send(message))
             elif not is_refused:
                 await self._send_body(message, send, is_event_stream=is_event_stream)
 
@@ -67,7 +71,7 @@ class ResponseWriter:
         if request.cancelled_caught and has_started:
             self._transport.abort()
         elif request.cancelled_caught:
-            await problem_from_error(QueryCancelled(), "").response(scope["path"])(scope, receive, send)
+            await _error_response(problem_from_error(QueryCancelled(), ""), scope)(scope, receive, send)
 
     async def _send_body(self, message: Message, send: Send, *, is_event_stream: bool) -> None:
         body = message.get("body", b"")
@@ -105,3 +109,8 @@ class ResponseWriter:
         with suppress(OSError, ValueError, AttributeError):  # not Linux, or the socket is closed
             in_kernel = fcntl.ioctl(self._transport.get_extra_info("socket").fileno(), termios.TIOCOUTQ, bytes(4))
         return self._pieces, self._transport.get_write_buffer_size(), in_kernel
+
+
+def _error_response(problem: Problem, scope: Scope) -> Response:
+    convert: Callable[[Problem, Request], Response] | None = scope["state"].get(ERROR_FORMAT)
+    return convert(problem, Request(scope)) if convert else problem.response(scope["path"])

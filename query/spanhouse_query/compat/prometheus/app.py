@@ -22,7 +22,7 @@ from spanhouse_query.store_access.compute_budget import ComputationTooLarge
 _log = logging.getLogger(__name__)
 
 type ErrorType = Literal["bad_data", "execution", "timeout", "unavailable", "internal", "unauthorized", "forbidden"]
-_REFUSALS: dict[int, ErrorType] = {401: "unauthorized", 403: "forbidden"}
+_ERROR_TYPES: dict[int, ErrorType] = {401: "unauthorized", 403: "forbidden", 422: "execution", 503: "unavailable"}
 
 
 class PrometheusError(BaseModel):
@@ -51,9 +51,7 @@ class PrometheusAdapter(EndpointAdapter):
         except TimeoutError:
             return _error(503, "timeout", "query timed out in expression evaluation")
         except Problem as problem:
-            response = _error(problem.status, _REFUSALS.get(problem.status, "bad_data"), problem.detail)
-            response.headers.update(problem.headers)
-            return response
+            return self._error_response(problem, request)
         except StoreError as error:
             return self._store_error(error)
         except Exception:
@@ -62,6 +60,11 @@ class PrometheusAdapter(EndpointAdapter):
 
     async def _parse_parameters(self, request: Request, now: int) -> Parameters:
         return self._parse_known_parameters(request, await read_query_and_form(request), now)
+
+    def _error_response(self, problem: Problem, request: Request) -> Response:
+        response = _error(problem.status, _ERROR_TYPES.get(problem.status, "bad_data"), problem.detail)
+        response.headers.update(problem.headers)
+        return response
 
     def _store_error(self, error: StoreError) -> Response:
         problem = store_problem(error, self._endpoint.hint)
