@@ -50,6 +50,22 @@ def working_for(tenant: str, rank: Rank) -> Iterator[None]:
         _current.reset(token)
 
 
+def for_current_tenant[Item](items: AsyncIterator[Item]) -> AsyncIterator[Item]:
+    """Let a generator keep the present tenant and rank, also if it continues after the end of `working_for`."""
+    tenant, rank = _current.get()
+
+    async def generate() -> AsyncIterator[Item]:
+        while True:
+            with working_for(tenant, rank):
+                try:
+                    item = await anext(items)
+                except StopAsyncIteration:
+                    return
+            yield item
+
+    return generate()
+
+
 @dataclass(eq=False, slots=True)
 class Turn:
     """The use of one slot. on_begin: is called when the slot is assigned."""

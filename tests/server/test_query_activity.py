@@ -132,6 +132,7 @@ def test_each_api_says_that_a_backlog_makes_its_answer_incomplete(store):
         for prefix in ("/api/v1", "/api", "/api/v3", "/tempo/api", "/tempo/api/v2"):
             response = client.get(f"{prefix}/traces/{'ab' * 16}")
             assert (response.status_code, response.headers.get("Retry-After")) == (503, "1"), prefix
+            assert response.headers[COMPLETE_UNTIL] == "123", prefix
 
 
 def test_query_service_without_a_collector_states_its_delay(store):

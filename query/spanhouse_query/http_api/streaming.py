@@ -2,6 +2,7 @@
 
 from collections.abc import AsyncIterator, Mapping
 
+from spanhouse_runtime.turns import for_current_tenant
 from starlette.responses import Response, StreamingResponse
 
 _MIN_STREAMED_BYTES = 1 << 19
@@ -27,7 +28,7 @@ async def stream_response(
         async for chunk in chunks:
             yield chunk
 
-    return StreamingResponse(content(), headers=headers, media_type=media_type)
+    return StreamingResponse(for_current_tenant(content()), headers=headers, media_type=media_type)
 
 
 async def wrap_in_object(name: str, chunks: AsyncIterator[bytes]) -> AsyncIterator[bytes]:

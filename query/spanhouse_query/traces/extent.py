@@ -190,7 +190,9 @@ def missing_trace(reader: Reader, detail: str = "trace not found") -> Problem:
     if reader.complete_until is None:
         return not_found(detail)
     detail = "the trace is not stored, but it may be in acknowledged data that waits for its insert; try again"
-    return Problem(503, "not-stored-yet", "Not stored yet", detail)
+    problem = Problem(503, "not-stored-yet", "Not stored yet", detail)
+    problem.headers |= reader.freshness_headers
+    return problem
 
 
 async def _has_spans(reader: Reader, extent: TraceExtent) -> bool:

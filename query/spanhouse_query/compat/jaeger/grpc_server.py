@@ -14,7 +14,7 @@ from grpc import aio
 from grpc_reflection.v1alpha import reflection
 from spanhouse_access.config import AccessConfig
 from spanhouse_access.origin import Origin
-from spanhouse_runtime.turns import has_room
+from spanhouse_runtime.turns import for_current_tenant, has_room
 from spanhouse_storage import StoreError
 from starlette.datastructures import Headers
 
@@ -143,7 +143,8 @@ class QueryService:
         self._metrics.requests.labels(route, str(problem.status if problem else 200)).inc()
         self._metrics.duration.labels(route).observe(time.perf_counter() - start)
         if problem:
-            await context.abort(_CODES.get(problem.status, grpc.StatusCode.INTERNAL), problem.detail)
+            metadata = tuple((name.lower(), value) for name, value in problem.headers.items())
+            await context.abort(_CODES.get(problem.status, grpc.StatusCode.INTERNAL), problem.detail, metadata)
 
     async def _call(self, name: str, request: bytes, context: Context) -> AsyncIterator[bytes]:
         """Generate the messages of a response. As with HTTP, the limit on computation ends with the first one."""
@@ -154,7 +155,7 @@ class QueryService:
             return parse_trace_request(message) if name == "GetTrace" else message
 
         async def start(query: RequestContext, arguments: object) -> tuple[bytes | None, AsyncIterator[bytes]]:
-            messages = method(query, arguments)
+            messages = for_current_tenant(method(query, arguments))
             first = await anext(messages, None)
             freshness = [(name.lower(), value) for name, value in query.reader.freshness_headers.items()]
             context.set_trailing_metadata([*freshness, *(("warning", text) for text in query.reader.all_warnings)])

@@ -17,12 +17,13 @@ from spanhouse_access.config import AccessConfig
 from spanhouse_access.control import AccessControl
 from spanhouse_access.roles import Action
 from spanhouse_query import QueryConfig, QueryMetrics
-from spanhouse_query.compat.jaeger import grpc_server
+from spanhouse_query.compat.jaeger import grpc_methods, grpc_server
 from spanhouse_query.compat.jaeger.grpc_methods import METHODS
 from spanhouse_query.compat.jaeger.grpc_server import JaegerGrpc
 from spanhouse_query.compat.jaeger.messages import SERVICE, message_type
 from spanhouse_query.http_api.operations import Operations
 from spanhouse_query.http_api.unsent_responses import UNSENT
+from spanhouse_runtime.turns import Turns
 from spanhouse_runtime.unstored_data import Unstored
 
 from tests.query.compat.traces import NOW, START, TRACE_ID, shop_trace
@@ -280,3 +281,33 @@ async def wait_for_unsent(size):
     async with asyncio.timeout(60):
         while UNSENT.size != size:
             await asyncio.sleep(0.01)
+
+
+@pytest.mark.slow
+async def test_all_parts_of_a_trace_take_the_turns_of_its_tenant(shop, monkeypatch):
+    tenants, ask = [], Turns.ask
+
+    def record_tenant(self, *arguments):
+        turn = ask(self, *arguments)
+        tenants.append(turn.tenant)
+        return turn
+
+    monkeypatch.setattr(grpc_methods, "_PART_BYTES", 1)
+    async with connect(shop) as channel:
+        monkeypatch.setattr(Turns, "ask", record_tenant)
+        parts = await stream(channel, "GetTrace", trace_request(TRACE_ID.hex()))
+
+    assert len(parts) > 1
+    assert set(tenants) == {"shop"}
+
+
+async def test_trace_that_may_wait_for_its_insert_tells_how_complete_the_store_is(shop):
+    async def store_for_query(_need, _seconds):
+        return Unstored(was_found=True, since=123, is_overdue=True)
+
+    async with connect(shop, store_for_query=store_for_query) as channel:
+        with pytest.raises(aio.AioRpcError) as error:
+            await stream(channel, "GetTrace", trace_request("07" * 16))
+
+    assert error.value.code() == grpc.StatusCode.UNAVAILABLE
+    assert error.value.trailing_metadata()["x-spanhouse-complete-until"] == "123"
