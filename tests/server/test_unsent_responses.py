@@ -6,6 +6,7 @@ from contextlib import AsyncExitStack
 
 import pytest
 from spanhouse_query.http_api import unsent_responses
+from spanhouse_query.http_api.adapter import ERROR_FORMAT
 from spanhouse_query.http_api.middleware import DisconnectMiddleware
 from spanhouse_query.http_api.unsent_responses import FREE_BYTES, UNSENT, assign_response
 from spanhouse_server.http.server import HttpServers
@@ -48,6 +49,9 @@ class Server:
                     response = StreamingResponse(chunks(lambda: EVENT), media_type="text/event-stream")
                 case "/own-event":
                     response = StreamingResponse(chunks(lambda: bytes(SIZE)), media_type="text/event-stream")
+                case "/query":
+                    scope["state"][ERROR_FORMAT] = lambda problem, _: Response(problem.detail, problem.status)
+                    response = await asyncio.Future()
                 case "/endless":
                     response = await asyncio.Future()
                 case _:
@@ -156,6 +160,16 @@ async def test_reader_that_takes_less_than_the_buffers_hold_makes_progress(serve
 
     assert len(data) < 1 << 20
     assert (data + await read_all(connection)).endswith(bytes(SIZE))
+
+
+async def test_queries_end_before_the_collector_stops_and_uploads_go_on(server):
+    query, _ = await server.ask("/query"), await server.ask("/endless")
+    await until(lambda: server.running == 2)
+
+    server.servers.drain()
+
+    assert (await read_all(query)).endswith(b"\r\n\r\nthe service is stopping; try again")
+    assert server.running == 1
 
 
 async def test_stop_answers_running_requests_and_logs_no_error(server):

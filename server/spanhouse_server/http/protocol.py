@@ -8,6 +8,7 @@ from typing import Any, cast
 
 import httptools
 import uvicorn
+from spanhouse_query.http_api.adapter import ERROR_FORMAT
 from spanhouse_query.http_api.admission import CLIENT_CERTIFICATE
 from uvicorn.protocols.http.flow_control import FlowControl
 from uvicorn.protocols.http.httptools_impl import STATUS_LINE, HttpToolsProtocol, RequestResponseCycle
@@ -202,6 +203,16 @@ class HttpProtocol(HttpToolsProtocol):
     def resume_writing(self) -> None:
         super().resume_writing()
         self._writer.resume()
+
+    def drain(self) -> None:
+        """Limit the time of a running query, which would take the CPU from the last inserts of the collector."""
+        cycle = self._answering
+
+        def stop_query() -> None:
+            if cycle and ERROR_FORMAT in cycle.scope["state"] and not cycle.response_started:
+                self._writer.stop()
+
+        self.loop.call_later(_LAST_RESPONSE_TIMEOUT, stop_query)
 
     def shutdown(self) -> None:
         super().shutdown()

@@ -182,6 +182,9 @@ class HttpServers:
         """Close each HTTP connection after its next response, so that clients reconnect to other instances."""
         for server in self._servers:
             server.server_state.is_draining = True
+            for connection in server.server_state.connections:
+                if isinstance(connection, HttpProtocol):
+                    connection.drain()
 
     async def stop(self) -> None:
         """Stop all HTTP servers. New connections are rejected, and running requests get about a second to finish."""
