@@ -148,11 +148,11 @@ def test_query_beyond_a_limit_of_its_syntax_is_refused_with_this_limit(ask, path
     assert limit in response.text
 
 
-def test_conditions_on_other_spans_nest_twelve_levels_on_a_cluster(ask, service):
-    response = ask("/api/v1/traces", "not " * 14 + "{a > 0}")
+def test_conditions_on_other_spans_nest_eight_levels_on_a_cluster(ask, service):
+    response = ask("/api/v1/traces", "not " * 10 + "{a > 0}")
 
     is_cluster = service.store.layout.is_cluster
-    assert (response.status_code, "can nest 12 levels" in response.text) == (422 if is_cluster else 200, is_cluster)
+    assert (response.status_code, "can nest 8 levels" in response.text) == (422 if is_cluster else 200, is_cluster)
 
 
 @pytest.mark.parametrize(

@@ -53,7 +53,7 @@ type TextSearch = Callable[[str, Bindings], str]
 
 _FALSE = "false"
 _LEVELS_PER_VIEW = 4  # a view has a cost too, which usual filters avoid
-_MAX_CLUSTER_LEVELS = 12
+_MAX_CLUSTER_LEVELS = 8  # there, each further level doubles the time of the analysis
 SERVICE_NAME = Attribute("resource", "service.name")
 # Maps and their types, for attributes of something that a span has, possibly several times.
 ATTRIBUTE_MAPS = {
