@@ -1,11 +1,12 @@
 """Time each route, page and command that reads, and rank them by their distance from what the answer needs.
 
 Each minute of the store has 20,000 spans with 30 attributes, 30,000 log records and 200,000 points. Requests are for
-the last hour. An answer needs 10 ms for each request, 50 ms for each MB, and 50 ns for each item that it must look at.
-A command also needs 100 ms to start. The distance is the CPU time with empty caches, divided by this.
+the last hour. An answer needs 10 ms for each request and 50 ms for each MB. If no rollup has it, it also needs 1 µs for
+each span, 0.2 µs for each record and 0.1 µs for each point that it must look at. A command needs 100 ms to start. The
+distance is the CPU time with an empty query cache, divided by this need.
 
     python -m benchmarks.reads --minutes 2                     # a small store
-    python -m benchmarks.reads --data-dir DIRECTORY            # stores 100 million items (3 GB), or reuses them
+    python -m benchmarks.reads --data-dir DIRECTORY            # stores 100 million items, or reuses them
     python -m benchmarks.reads --data-dir DIRECTORY --only '^(page|logs)' --answers before/
 """
 
@@ -81,7 +82,7 @@ async def _measure(directory: Path, contents: Contents, options: argparse.Namesp
 
 def _needed_ms(case: Case, cost: Cost, minutes: int) -> float:
     fixed = 110 if case.command else 10 * len(case.urls)
-    return fixed + 50 * len(cost.answer) / 1e6 + 50e-6 * case.items * minutes
+    return fixed + 50 * len(cost.answer) / 1e6 + case.scan_us * minutes / 1000
 
 
 if __name__ == "__main__":

@@ -65,6 +65,7 @@ def fill(directory: Path, contents: Contents, seconds: float) -> None:
         server.wait_until_stored()
         if contents.filled == contents.end:
             wait_until_rolled_up(server, since=contents.end)
+            server.wait_until_idle()
 
 
 def _send(server: Spanhouse, signal: str, bodies: Iterable[bytes]) -> None:

@@ -42,9 +42,14 @@ class Cost:
     answer: bytes
 
 
-class StoppedClockServer(Server):
+class ReadingServer(Server):
+    """A server whose requests all have the time `now`. It has no collector, whose jobs would add to their cost."""
+
     now: int
     operations: Operations
+
+    async def _start_collector(self) -> None:
+        pass
 
     def _create_operations(self) -> Operations:
         self.operations = super()._create_operations()
@@ -98,7 +103,7 @@ async def open_timer(directory: Path, now: int) -> AsyncIterator[Timer]:
     process_tuning.freeze_imports()
     shutdown = Shutdown(_TIMEOUT)
     async with AsyncExitStack() as stack:
-        server = StoppedClockServer(UP, load(flags, environment={}).settings, shutdown, stack)
+        server = ReadingServer(UP, load(flags, environment={}).settings, shutdown, stack)
         server.now = now
         task = asyncio.create_task(server.run())
         while not (directory / "spanhouse.json").exists() or not hasattr(server, "operations"):

@@ -14,16 +14,17 @@ from benchmarks.workloads.travel import SPANS_PER_CYCLE
 from benchmarks.workloads.travel_logs import RECORDS_PER_CYCLE
 from tests.support.page_requests import page_requests
 
-# The items of a minute. `hotels` has a 25th of the spans and logs, and a metric has 1,080 series with 4 points.
-_SPANS, _LOGS, _POINTS = SPANS_PER_CYCLE, RECORDS_PER_CYCLE, 4320
+# Microseconds to decompress the items of a minute: 1 for a span, 0.2 for a record, and 0.1 for a point or bucket.
+# `hotels` has a 25th of the spans and records, and a metric has 1,080 series with 4 points.
+_SPANS, _LOGS, _POINTS = SPANS_PER_CYCLE, RECORDS_PER_CYCLE // 5, 1080 * 4 // 10
 _RANGE = "start=$start&end=$end"
 _JAEGER_RANGE = "query.startTimeMin=$start&query.startTimeMax=$end"
 _RATE = "sum by (job) (rate(travel_pool_items_total[5m]))"
 _LATENCY = "histogram_quantile(0.95, sum by (le, job) (rate(http_server_request_duration_seconds_bucket[5m])))"
 _HOTELS = '{service_name="hotels"}'
 
-# Requests for routes that need parameters, or whose work depends on them. The number is that of the items of each
-# minute that any store must look at, because no rollup can have the answer. Paths are below /api/v1/ by default.
+# Requests for routes that need parameters, or whose work depends on them. The number is the time for the items
+# that the answer must look at, because no rollup has it. Paths are below /api/v1/ by default.
 _REQUESTS = {
     "latency?q=travel.class = first": _SPANS,
     "latency/heatmap": 0,
@@ -105,7 +106,8 @@ _COMMANDS = (
 # The values of placeholders, by the part of the path before them.
 _PLACEHOLDERS = {
     **dict.fromkeys(("services", "{client}"), "hotels"),
-    **dict.fromkeys(("attributes", "tag"), "travel.origin"),
+    "attributes": "travel.origin",
+    "tag": "span.travel.origin",
     "edges": "search",
     "databases": "$database",
     "queues": "bookings",
@@ -119,11 +121,11 @@ _PLACEHOLDERS = {
 
 @dataclass(frozen=True)
 class Case:
-    """Requests that are timed together, or a command. items: how many of each minute the answer must look at."""
+    """Requests that are timed together, or a command. scan_us: needed for the items of each minute."""
 
     name: str
     urls: tuple[str, ...] = ()
-    items: int = 0
+    scan_us: int = 0
     body: str = ""
     command: str = ""
 
@@ -141,8 +143,8 @@ def list_cases(paths: Mapping[str, Any], values: Mapping[str, str]) -> Iterator[
         has_variants = any(re.fullmatch(re.sub("{.*?}", "[^/]+", path), listed) for listed in listed_paths)
         if "get" in operations and (not has_variants or path == "/api/v1/traces/{trace_id}"):
             requests[request] = 0
-    for request, items in requests.items():
-        yield Case(request, (to_url(request),), items)
+    for request, scan_us in requests.items():
+        yield Case(request, (to_url(request),), scan_us)
     for request, body in _PREVIEWS.items():
         yield Case(f"POST {request}", (to_url(request),), body=Template(json.dumps(body)).substitute(values))
     pages = page_requests(["hotels"], values["trace_id"], values["database"], "bookings", [values["error"]])
