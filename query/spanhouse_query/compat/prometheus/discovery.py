@@ -1,6 +1,6 @@
 """Endpoints of Prometheus' API that list series, labels, label values, metrics and exemplars."""
 
-from collections.abc import Collection, Iterable
+from collections.abc import Iterable
 from dataclasses import replace
 from typing import Any
 
@@ -26,7 +26,7 @@ from spanhouse_query.metrics.series import Labels, Selection, Selector, SeriesSo
 from spanhouse_query.metrics.series.labels import Identity
 from spanhouse_query.metrics.series.prometheus_names import label_name, unescape_name
 from spanhouse_query.metrics.series.resource_labels import PROMETHEUS_LABELS, with_labels
-from spanhouse_query.metrics.series.selector import POINT_LABELS
+from spanhouse_query.metrics.series.selector import LABEL_NAMES, POINT_LABELS
 
 _TYPES = {
     "gauge": "gauge",
@@ -44,7 +44,7 @@ async def series(context: RequestContext, parameters: SeriesParameters) -> list[
 
 
 async def labels(context: RequestContext, parameters: LabelsParameters) -> list[str]:
-    label_sets = await _label_sets(context, parameters, PROMETHEUS_LABELS, with_point_labels=False)
+    label_sets = await _label_sets(context, parameters, LABEL_NAMES)
     return apply_limit(sorted({name for labels in label_sets for name in labels}), parameters.limit)
 
 
@@ -52,7 +52,7 @@ async def label_values(context: RequestContext, parameters: LabelValuesParameter
     """Return the values of a label, whose name can be the one in Prometheus or in OpenTelemetry."""
     name = unescape_name(parameters.name)
     prometheus_name = label_name(name)
-    label_sets = await _label_sets(context, parameters, [prometheus_name], with_point_labels=name in POINT_LABELS)
+    label_sets = await _label_sets(context, parameters, prometheus_name)
     values = {labels.get(name) or labels.get(prometheus_name) for labels in label_sets}
     return apply_limit(sorted(value for value in values if value), parameters.limit)
 
@@ -92,18 +92,14 @@ async def metadata(context: RequestContext, parameters: MetadataParameters) -> d
     return {name: apply_limit(entries[name], parameters.limit_per_metric) for name in names}
 
 
-async def _label_sets(
-    context: RequestContext,
-    parameters: LabelsParameters,
-    resource_labels: Collection[str] = (),
-    *,
-    with_point_labels: bool = True,
-) -> list[Labels]:
+async def _label_sets(context: RequestContext, parameters: LabelsParameters, listed: str | None = None) -> list[Labels]:
     """Return the different sets of labels of all series that match a selector in the request.
 
-    resource_labels: those to add although the selector does not name them.
-    with_point_labels: whether to read the values of the labels `le` and `quantile`, which takes longer.
+    listed: see `Selector`. Resource labels that it asks for are added, although the selector does not name them.
     """
+    if listed in POINT_LABELS:  # any series can have points with other values
+        listed = None
+    resource_labels = PROMETHEUS_LABELS if listed == LABEL_NAMES else [listed] if listed else []
     now = context.reader.now // 1_000_000
     end = parse_timestamp("end", parameters.end, now)
     start = parse_timestamp("start", parameters.start, min(end, now) - DAY_MS)
@@ -114,8 +110,8 @@ async def _label_sets(
     source = metrics_of(context, listing=True)
     label_sets: dict[Identity, Labels] = {}
     for selector in [_parse_selector(text) for text in parameters.match] or [Selector()]:
-        selection = await source.select(with_labels(selector, resource_labels), start, end)
-        for labels in await _add_point_labels(source, selection, start, end, with_values=with_point_labels):
+        selection = await source.select(with_labels(replace(selector, listed=listed), resource_labels), start, end)
+        for labels in await _add_point_labels(source, selection, start, end, with_values=listed is None):
             label_sets.setdefault(identity(labels), labels)
     return list(label_sets.values())
 

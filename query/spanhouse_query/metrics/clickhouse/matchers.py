@@ -15,7 +15,7 @@ from spanhouse_query.metrics.series.resource_labels import ENVIRONMENT_LABEL, RE
 from spanhouse_query.metrics.series.selector import Alternatives, Matcher
 from spanhouse_query.store_access.reader import Reader
 
-_TARGET_LABELS = {"job": JOB, "instance": INSTANCE, "host": HOST}
+TARGET_LABELS = {"job": JOB, "instance": INSTANCE, "host": HOST}
 _RESOURCES = "resource_id IN (SELECT id FROM resources WHERE tenant = {{tenant:String}} AND {condition})"
 HAS_RESOURCE = _RESOURCES.format(condition="true")
 # The labels of StoredSeries.distinguishing_labels.
@@ -79,8 +79,8 @@ class SeriesConditions:
         return f"if(unit = {self._bind(REMOTE_WRITE)}, {exact}, {translated})"
 
     def _translated_condition(self, matcher: Matcher) -> str:
-        if matcher.name in _TARGET_LABELS:
-            return self._resource_condition(_TARGET_LABELS[matcher.name], matcher)
+        if matcher.name in TARGET_LABELS:
+            return self._resource_condition(TARGET_LABELS[matcher.name], matcher)
         if matcher.name in RESOURCE_LABELS:
             return self._promoted_condition(self._promoted_value(RESOURCE_LABELS[matcher.name]), matcher)
         if matcher.name in self.identities.keys_by_label:

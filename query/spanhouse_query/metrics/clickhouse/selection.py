@@ -23,6 +23,7 @@ from spanhouse_storage.semantics.metric_units import REMOTE_WRITE
 from spanhouse_query.metrics.clickhouse.catalogue import NamedPart
 from spanhouse_query.metrics.clickhouse.matchers import SeriesConditions, filter_values
 from spanhouse_query.metrics.clickhouse.recent_series import MAX_CLOCK_SKEW
+from spanhouse_query.metrics.clickhouse.representatives import keep_representatives
 from spanhouse_query.metrics.clickhouse.series_ids import SeriesIds, SeriesSearch
 from spanhouse_query.metrics.clickhouse.series_metadata import CandidateSeries, StoredSeries, read_stored_series
 from spanhouse_query.metrics.clickhouse.target_info import select_target_info
@@ -85,7 +86,7 @@ async def select_series(
 async def _find_matches(
     search: SeriesSearch, selector: Selector, parts: Sequence[NamedPart], identities: Identities, named: NamedLabels
 ) -> _Matches:
-    matches = _Matches()
+    matches = _Matches(is_complete=selector.listed is None)
     for matchers in selector.alternatives:
         label_matchers = [matcher for matcher in matchers if matcher.name != METRIC_NAME and not accepts_all(matcher)]
         named_parts = await select_parts(search.reader, parts, matchers)
@@ -100,23 +101,14 @@ async def _find_matches(
                     search.reader, series_matchers, arrived_since, identities.replicated_jobs, named
                 )
             else:
-                ids = await _find_ids(search, group, series_matchers, identities, named)
+                has_remote_write = any(part.metric.unit == REMOTE_WRITE for part in group)
+                conditions = SeriesConditions(identities, named.long_names, has_remote_write=has_remote_write)
+                conditions.add(series_matchers)
+                if selector.listed is not None:
+                    keep_representatives(conditions, selector.listed, parts)
+                ids = await search.find(sorted({part.metric.name for part in group}), conditions)
                 matches.series_ids.append((group, ids))
     return matches
-
-
-async def _find_ids(
-    search: SeriesSearch,
-    parts: Sequence[NamedPart],
-    matchers: Sequence[Matcher],
-    identities: Identities,
-    named: NamedLabels,
-) -> SeriesIds:
-    has_remote_write = any(part.metric.unit == REMOTE_WRITE for part in parts)
-    conditions = SeriesConditions(identities, named.long_names, has_remote_write=has_remote_write)
-    conditions.add(matchers)
-    metrics = sorted({part.metric.name for part in parts})
-    return await search.find(metrics, conditions)
 
 
 def _with_target_infos(candidates: list[CandidateSeries], target_infos: Sequence[Series]) -> list[CandidateSeries]:

@@ -91,6 +91,8 @@ class StoredMetrics:
         self._identities = identities
         if start < self._reader.minutes_start and any(s.metric.type == "summary" for s in selection.series):
             self._reader.note_expiry("summaries", start * MILLISECOND_NS)
+        if selector.listed is not None:  # shared writers only change values
+            return selection
         return await mark_shared(self._reader, selection, start, end, tuple(versions.values()) or None)
 
     async def names(self, selector: Selector, start: int) -> set[str]:

@@ -26,7 +26,7 @@ from spanhouse_query.metrics.series.limits import Budget
 from spanhouse_query.metrics.series.matrix import Matrix
 from spanhouse_query.metrics.series.metric import CatalogueEntry
 from spanhouse_query.metrics.series.resolution import evaluate_whole_windows, split_by_resolution
-from spanhouse_query.metrics.series.selector import Alternatives, Matcher, Selector
+from spanhouse_query.metrics.series.selector import LABEL_NAMES, Alternatives, Matcher, Selector
 from spanhouse_query.metrics.series.source import Exemplar, Grouping, RawSeries, Selection, Series
 from spanhouse_query.metrics.series.steps import Steps
 from spanhouse_query.metrics.series.window_query import WindowQuery
@@ -110,6 +110,8 @@ class SpanMetrics:
             if metric.is_of_connector and not coverage.periods:
                 await warn_of_missing_labels(self._context.reader, metric, own)
             labels = await self._list_labels(metric, own, coverage, start, end) if self._lists_series else [{}]
+            if selector.listed is not None:
+                labels = _choose_representatives(labels, selector.listed)
             series += [replace(_build_series(metric, own, one), coverage=coverage) for one in labels]
         return Selection(series, selector.point_matchers)
 
@@ -210,6 +212,12 @@ class SpanMetrics:
             counts = await self._counts.read(counted_metric, alternatives, timeline) if timeline else None
             self._label_lists[key] = coverage.hide(counts, timeline).labels if counts and timeline else []
         return self._label_lists[key]
+
+
+def _choose_representatives(label_sets: Sequence[Labels], listed: str) -> list[Labels]:
+    """Return a label set for each value of a label, or for each combination of LABEL_NAMES."""
+    groups = {tuple(labels) if listed == LABEL_NAMES else labels.get(listed): labels for labels in label_sets}
+    return list(groups.values())
 
 
 def _evaluate(build: SeriesBuilder, query: WindowQuery) -> Matrix:

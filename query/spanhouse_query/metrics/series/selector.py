@@ -8,6 +8,8 @@ from spanhouse_query.metrics.series.labels import METRIC_NAME
 type MatchOperator = Literal["=", "!=", "=~", "!~"]
 POINT_LABELS = ("le", "quantile")
 """Labels that come from data points, not from the stored series."""
+LABEL_NAMES = ""
+"""For `Selector.listed`, which then asks for the names of all labels."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,11 +31,13 @@ class Selector:
 
     A missing label has an empty value. The metric name is a matcher on `__name__`, with the name in Prometheus or in
     OpenTelemetry. names: whether results name labels as in Prometheus or as in OpenTelemetry; None to follow the
-    selector (docs/reference/promql.md).
+    selector (docs/reference/promql.md). listed: if set, the caller only lists the values of this label, so series that
+    add no value may be left out.
     """
 
     alternatives: Alternatives = field(default=((),))
     names: Literal["prometheus", "opentelemetry"] | None = None
+    listed: str | None = None
 
     @property
     def metric_name(self) -> str:
