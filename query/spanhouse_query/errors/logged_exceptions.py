@@ -113,5 +113,6 @@ def logged_exceptions_sql(*, of_service: bool, of_environment: bool = False, whe
         )
     )
     WHERE (type != '' OR sent_text != '' OR sent_stack != '' OR notEmpty(plain_frames))
-        AND cityHash64(service, {_PLACE}, {_SHORT_TYPE("type")}) NOT IN ({_OF_SPANS % service})
-        AND cityHash64(service, {_PLACE}, full_text) NOT IN ({_OF_SPANS % service})"""
+        -- Two conditions would run their subquery twice.
+        AND arrayAll(key -> key NOT IN ({_OF_SPANS % service}),
+            [cityHash64(service, {_PLACE}, {_SHORT_TYPE("type")}), cityHash64(service, {_PLACE}, full_text)])"""

@@ -6,6 +6,11 @@ The innermost span counts, so that retries and siblings count separately. An exc
 record with its ids.
 """
 
+from collections.abc import Mapping
+from typing import Any
+
+import numpy as np
+from spanhouse_calls.regions import array_sql
 from spanhouse_storage.semantics.span_columns import START_NS
 
 from spanhouse_query.errors.logged_exceptions import IS_LOGGED_EXCEPTION
@@ -23,6 +28,7 @@ FRAME_PATTERNS = {
     "others": r"""(?m)^\s+at (?:async |new )*([^\s(]+?)(?::[0-9]+)*(?:[\s(]|$)""",
 }
 _HAS_EXCEPTION = "has(events.name, 'exception')"
+_MAX_IDS = 10_000  # each step has to parse them
 
 
 async def build_is_repeated(reader: Reader, where: SpanFilter, compared_frames: int = 1) -> str:
@@ -32,14 +38,14 @@ async def build_is_repeated(reader: Reader, where: SpanFilter, compared_frames: 
     """
     failed = f"{_HAS_EXCEPTION} AND {where.sql}"
     several = f"SELECT trace_id FROM spans_v2 PREWHERE {failed} GROUP BY trace_id, resource_id HAVING count() > 1"
-    if not await reader.rows(f"SELECT 1 AS found FROM ({several}) LIMIT 1", where.parameters):
+    if not (traces := await _list_traces(reader, several, where.parameters)):
         return "0"
     type_, message, stack = (f"event.attributes['exception.{key}']" for key in ("type", "message", "stacktrace"))
     identity = _identity(type_, message, stack, compared_frames)
-    spans = span_parents(f"trace_id IN ({several})")
+    spans = span_parents(f"trace_id IN ({traces})")
     exceptions = f"""
             SELECT trace_id AS trace, {identity} AS identity, parent_span_id, {START_NS} AS started
-            FROM (SELECT * FROM spans_v2 PREWHERE {failed})
+            FROM (SELECT * FROM spans_v2 PREWHERE {failed} AND trace_id IN ({traces}))
             ARRAY JOIN arrayFilter(e -> e.name = 'exception', events) AS event"""
     return f"(trace_id, span_id, {identity}) IN ({marked_ancestors(exceptions, spans)})"
 
@@ -51,17 +57,27 @@ async def build_is_record_repeated(
     of_service = "" if service is None else " AND service = {service:String}"
     several = f"""SELECT trace_id FROM logs WHERE {LOGS_IN_RANGE}{of_service} AND {IS_LOGGED_EXCEPTION}
         AND notEmpty(span_id) GROUP BY trace_id, resource_id HAVING min(span_id) != max(span_id)"""
-    sql = f"SELECT 1 AS found FROM ({several}) LIMIT 1"
-    if not await reader.rows(sql, range_parameters(time_range), service=service or ""):
+    if not (traces := await _list_traces(reader, several, range_parameters(time_range) | {"service": service or ""})):
         return "0"
     identity = _identity("type", "full_text", "stack", compared_frames, plain_frames="plain_frames")
-    spans = span_parents(f"trace_id IN ({several})", SPANS_DURING_RANGE)
+    spans = span_parents(f"trace_id IN ({traces})", SPANS_DURING_RANGE)
     # The outer span may be missing, because it has not ended yet.
     exceptions = f"""
             SELECT r.trace AS trace, r.identity AS identity, s.parent_span_id AS parent_span_id, s.started AS started
-            FROM (SELECT DISTINCT trace_id AS trace, span_id AS span, {identity} AS identity FROM ({logged})) AS r
+            FROM
+            (
+                SELECT DISTINCT trace_id AS trace, span_id AS span, {identity} AS identity
+                FROM ({logged}) WHERE trace_id IN ({traces})
+            ) AS r
             LEFT JOIN ({spans}) AS s ON r.trace = s.trace_id AND r.span = s.span_id"""
     return f"(notEmpty(span_id) AND (trace_id, span_id, {identity}) IN ({marked_ancestors(exceptions, spans)}))"
+
+
+async def _list_traces(reader: Reader, sql: str, parameters: Mapping[str, Any]) -> str | None:
+    """Return SQL for the trace ids of a query, or None without any. Each step of a recursion would repeat the query."""
+    rows = await reader.raw(f"SELECT DISTINCT * FROM ({sql}) LIMIT {_MAX_IDS + 1}", output="RowBinary", **parameters)
+    ids = np.frombuffer(rows, "V16")
+    return sql if len(ids) > _MAX_IDS else array_sql("FixedString(16)", ids) if len(ids) else None
 
 
 def _identity(type_: str, message: str, stack: str, compared_frames: int, plain_frames: str = "[]") -> str:
