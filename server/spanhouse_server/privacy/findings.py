@@ -5,7 +5,7 @@ import ipaddress
 import json
 import re
 from collections.abc import Sequence
-from functools import lru_cache
+from functools import cache, lru_cache
 
 from pydantic import Field
 from spanhouse_collector.privacy.actions import MASK
@@ -49,13 +49,15 @@ class PersonalAttribute(Answer):
 def find_personal(items: Sequence[Item], rewriters: Sequence[Rewriter], has_key: bool) -> list[PersonalAttribute]:
     """Return the findings, first those that the rules leave. has_key: whether the action `hash` can be used."""
     findings: dict[tuple[Place, str], PersonalAttribute] = {}
+    judge = cache(_judge)  # most values repeat. A lasting cache would keep personal data.
     for item in items:
         rewritten = item.rewrite(rewriters)
-        remaining = rewritten.list_values() if rewritten else {}
-        values = item.list_values()
+        values = remaining = item.list_values()
+        if rewritten != item:
+            remaining = rewritten.list_values() if rewritten else {}
         service = find_service({name: texts[0] for (place, name), texts in values.items() if place == "resource"})
         for (place, name), texts in values.items():
-            suspects = [(text, verdict) for text in texts if (verdict := _judge(name, text))]
+            suspects = [(text, verdict) for text in texts if (verdict := judge(name, text))]
             if not suspects:
                 continue
             if (place, name) not in findings:

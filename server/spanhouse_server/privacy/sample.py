@@ -23,18 +23,20 @@ type Values = dict[tuple[Place, str], list[str]]
 _MAX_ITEMS = 500
 _MAX_BYTES = 2 << 20
 # Each combination of a service and attribute names gets an item before any gets a second, so that rare ones are found.
-_SQL = """
-SELECT resource_id, service, scope_name, attributes, attribute_types, {columns}
-FROM
-(
-    SELECT * FROM {table}
-    WHERE tenant = {{tenant:String}} AND {time} >= fromUnixTimestamp64Nano({{start:Int64}}, 'UTC') LIMIT 50000
-)
-ORDER BY
-    row_number() OVER (PARTITION BY service, mapKeys(attributes) ORDER BY cityHash64({identity})),
-    cityHash64({identity})
-LIMIT 1 BY {identity} LIMIT {{limit:UInt32}}
-"""
+_SHAPE = "cityHash64(service, mapKeys(attributes))"
+_FIRST = """ORDER BY row_number() OVER (PARTITION BY %s ORDER BY cityHash64({identity})), cityHash64({identity})
+LIMIT 1 BY {identity} LIMIT {{limit:UInt32}}"""
+_RECENT = "tenant = {{tenant:String}} AND {time} >= fromUnixTimestamp64Nano({{start:Int64}}, 'UTC')"
+# Only ids are sorted, because sorting whole items takes ten times as long as reading them.
+_SQL = f"""
+SELECT resource_id, service, scope_name, attributes, attribute_types, {{columns}}
+FROM {{table}}
+PREWHERE {_RECENT} AND ({{time}}, {{identity}}) IN (
+    SELECT {{time}}, {{identity}}
+    FROM (SELECT {{time}}, {{identity}}, {_SHAPE} AS shape FROM {{table}} WHERE {_RECENT} LIMIT 50000)
+    {_FIRST % "shape"})
+{_FIRST % _SHAPE}
+"""  # noqa: S608 - only constants are interpolated
 _LOG_COLUMNS = "body, severity, severity_text, event_name, message_key, level_key, first_member"
 _STATEMENTS = {
     TRACES: _SQL.format(
