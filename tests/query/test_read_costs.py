@@ -3,10 +3,16 @@
 from itertools import product
 
 import pytest
+from spanhouse_query.metrics.clickhouse import series_metadata
+from spanhouse_query.service_map import selection_sample
 from spanhouse_runtime.units import HOUR_NS, MINUTE_NS, SECOND_NS
 
+from tests.query.metrics.ingest import feed
 from tests.query.service import fresh_tenant
+from tests.query.test_rows_read import count_rows_read
 from tests.support.clock import NOW
+from tests.support.logs import logs_request, record, store_logs
+from tests.support.metrics import gauge, number
 from tests.support.spans import CLIENT, SERVER, key_values, request, span
 from tests.support.statements import record_statements
 
@@ -102,3 +108,49 @@ def test_new_facts_and_the_newest_arrival_show_at_once(service, tenant):
     later = NOW // MINUTE_NS * MINUTE_NS + MINUTE_NS - 10**6
     service.feed([request({"cart": [span(start=NOW)]})], tenant=tenant, received_at=later)
     assert service.get("/api/v1/services", tenant=tenant)["meta"]["freshness"] == str(later)
+
+
+def failing_trace():
+    """Return five nested spans, of which the first and the last have the same exception."""
+    spans = [span(start=NOW - 10 * SECOND_NS)]
+    for level in range(1, 5):
+        spans.append(span(parent=spans[-1], start=NOW - 10 * SECOND_NS + level))
+    for item in (spans[0], spans[-1]):
+        item.events.add(name="exception", attributes=key_values({"exception.type": "A", "exception.message": "a"}))
+    return spans
+
+
+def test_errors_read_the_spans_once_for_each_level_and_a_few_times_more(service, tenant):
+    spans, others = failing_trace(), [span(start=NOW - 10 * SECOND_NS) for _ in range(5000)]
+    exception = {"exception.type": "B", "exception.message": "b"}
+    records = [record(at=NOW - SECOND_NS, span=item, attributes=exception) for item in (spans[0], spans[-1])]
+    service.feed([request({"cart": spans + others})], tenant=tenant)
+    store_logs(service.store, logs_request({"cart": records}), tenant=tenant)
+
+    rows = count_rows_read(service, "/api/v1/errors", {}, tenant)
+
+    assert [group["count"] for group in service.get("/api/v1/errors", tenant=tenant)["groups"]] == [1, 1]
+    assert rows < 18 * len(others)
+
+
+def test_map_of_selected_traces_runs_the_filter_once(service, tenant, monkeypatch):
+    monkeypatch.setattr(selection_sample, "SMALL", 0)
+    send(service, tenant)
+    statements = record_statements(service.store.queries, monkeypatch)
+
+    answer = service.get("/api/v1/service-map", {"q": "attempt = 1"}, tenant=tenant)
+
+    assert "cart" in [node["name"] for node in answer["nodes"]]
+    assert sum("SELECT DISTINCT trace_id FROM spans_v2" in sql for sql in statements) == 1
+
+
+@pytest.mark.parametrize("path", ["labels", "label/__name__/values", "label/job/values", "label/room/values"])
+def test_list_of_labels_reads_the_metadata_of_few_series(service, tenant, monkeypatch, path):
+    attributes = [{"room": f"room-{index % 5}", "seat": index} for index in range(100)]
+    feed(service, tenant, {"cart": [gauge("load", *(number(1, own, at=NOW - SECOND_NS) for own in attributes))]})
+    monkeypatch.setattr(series_metadata, "_BATCH_SIZE", 5)
+    statements = record_statements(service.store.queries, monkeypatch)
+
+    assert service.get(f"/prometheus/api/v1/{path}", tenant=tenant)["data"]
+
+    assert statements.count(series_metadata._SERIES) == 1

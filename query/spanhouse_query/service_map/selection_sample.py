@@ -3,9 +3,9 @@
 With a timeout of ten seconds and two cores or more, the budget is two million spans:
 
     spans in the range   selected traces   what is read
-    3 million            any               all selected traces; a sample if that takes over six seconds
     30 million           100               all of them, by their ids, so that the filter runs once
     30 million           50,000            the same; a sample of them if that takes over six seconds
+    3 million            200,000           all of them, by the filter; a sample if that takes over six seconds
     30 million           2 million         those of them that are among one in 15 traces
 """
 
@@ -48,12 +48,11 @@ async def read_in_time[Result](
         return await read(selection)
     seconds = context.reader.store.queries.limits.seconds
     budget = max(round(_BUDGET_PER_SECOND * min(own_resources().cores, _USED_CORES) * seconds), 1)
-    fits = spans <= 2 * budget
-    ids = None if fits else await _find_ids(context, selection, _MAX_EXACT_IDS)
+    ids = await _find_ids(context, selection, _MAX_EXACT_IDS)
     selection = _with_ids(selection, ids)
     if ids is not None and len(ids) <= _FEW_IDS:
         return await read(selection)
-    if fits or ids is not None:
+    if spans <= 2 * budget or ids is not None:
         with suppress(QueryTooLarge), move_on_after(seconds * _EXACT_SHARE_OF_TIMEOUT - context.reader.elapsed):
             return await read(selection)
         budget = ceil_div(min(budget, spans), 8)  # little time is left, and the machine is slower than expected
