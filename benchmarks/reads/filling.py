@@ -52,6 +52,7 @@ def fill(directory: Path, contents: Contents, seconds: float) -> None:
     """Send the missing minutes, for at most some seconds."""
     deadline = time.monotonic() + seconds
     spans, logs, scrape = travel_spans(batch_by_gateway), travel_logs(), MetricScrape(contents.start - MINUTE_NS)
+    (directory / "spanhouse.json").unlink(missing_ok=True)  # a killed server leaves its addresses behind
     with run_spanhouse(*_QUIET, *_LARGE_SEGMENTS, directory=directory) as server:
         while contents.filled < contents.end and time.monotonic() < deadline:
             start, minute = contents.filled, (contents.filled - contents.start) // MINUTE_NS
