@@ -100,8 +100,9 @@ _PREVIEWS = {
     "deletions/preview": {"traces": ["$trace_id"]},
 }
 _COMMANDS = (
-    *("status", "config", "explain --service hotels", "analyze --by service", "logs", "alerts list", "checks list"),
-    *("nodes", "users list", "tokens list", "audit list", "audit verify", "compliance", "quarantine list"),
+    *("status", "config", "explain --service hotels", "analyze --group-by service", "logs", "alerts list"),
+    *("checks list", "nodes", "users list", "tokens list", "audit list", "audit verify", "compliance"),
+    "quarantine list",
 )
 # The values of placeholders, by the part of the path before them.
 _PLACEHOLDERS = {
