@@ -99,6 +99,8 @@ class SpanRow:
     dropped_links: int
     peer: str
     request: str
+    is_request: bool
+    """False for a call outside other work, which counts only if its service has no other requests."""
 
 def read_spans(segment: bytes) -> tuple[list[tuple[int, str, _Attributes, int, str]], list[SpanRow]]:
     """Return the resources and spans that `convert_traces` would store, in the order in which they were sent.

@@ -44,6 +44,8 @@ _DRIVER_STEP = (
     "(?i:(sql|db|jdbc|redis|pdo|pdostatement)[.:]+((conn|connection|stmt|result)[.])?"
     "(connect|dial|reset_session|prepare|close|rows([._][a-z]+)?|fetchall|last_insert_id))"
 )
+BOOKKEEPING_NAME = f"{CONNECT_NAME}|{_DRIVER_STEP}"
+"""Regular expression for the names of a driver's spans that only accompany a statement."""
 
 
 def start_ns(prefix: str = "") -> str:
@@ -66,7 +68,7 @@ def is_bookkeeping(prefix: str = "") -> str:
 
     A step that fails is a failed call, unless the pool was full, or the driver continues in another way.
     """
-    is_step = f"match({prefix}name, '^({CONNECT_NAME}|{_DRIVER_STEP})$')"
+    is_step = f"match({prefix}name, '^({BOOKKEEPING_NAME})$')"
     is_reset = f"endsWith({prefix}name, 'reset_session')"
     is_pool_full = f"position({prefix}status_message, 'QueuePool limit') > 0"
     # Go's `driver.ErrSkip`: the statement is sent again as a prepared one.

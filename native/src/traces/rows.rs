@@ -3,7 +3,9 @@
 use pyo3::prelude::*;
 
 use super::conversion::with_spans;
+use super::entries::EntryType;
 use super::overrides::Overrides;
+use super::requests::Class;
 use super::span::Span;
 use super::span_tables::hexadecimal;
 use crate::attributes::{Attributes, dropped, stored};
@@ -43,6 +45,7 @@ pub struct SpanRow {
     dropped_links: u32,
     peer: String,
     request: String,
+    is_request: bool,
 }
 
 /// Returns the resources and the valid spans of a WAL segment, in the order in which they were sent.
@@ -90,6 +93,7 @@ fn span_row(span: &Span) -> SpanRow {
         dropped_links: dropped(&content.links, content.dropped_links),
         peer: text(&span.call.peer),
         request: text(&span.request),
+        is_request: !matches!(span.class, Class::None | Class::Library) && span.entry.entry_type != EntryType::Repeated,
     }
 }
 

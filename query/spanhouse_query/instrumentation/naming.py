@@ -1,27 +1,16 @@
 """Findings about the names of spans and the attributes that identify a service."""
 
-import re
 from collections import defaultdict
 from collections.abc import Collection, Iterator
 
 from spanhouse_query.instrumentation.findings import FindingType, Occurrence
 from spanhouse_query.instrumentation.sample import Sample
 from spanhouse_query.traces.analysis.tree import Span
+from spanhouse_query.traces.steps import ID
 
 # A few different numbers are versions of an API, or constants.
 _MIN_NAMES = 5
 _MAX_NAME_LENGTH = 300
-_ID = re.compile(
-    r"""(?<![a-z\d])(?:
-        [a-f\d]{8}(?:-[a-f\d]{4}){3}-[a-f\d]{12}    # UUID
-        | (?=[a-f]*\d)[a-f\d]{12,}                  # hash
-        | (?=(?:[a-z]*\d+(?!\d)){3})[a-z\d]{16,}    # random token
-        | (?<=[/=])\d+(?=[/?&\s]|$)                 # number in a URL
-        | (?<![:.])[1-9]\d{3,}                      # no status, attempt, shard or port
-        | (?<=:)[1-9]\d{5,}                         # in a key, and too long for a port
-    )(?![a-z\d])""",
-    re.IGNORECASE | re.VERBOSE,
-)
 _TEXTS: dict[FindingType, str] = {
     "missing_service_name": "Spans have no service.name, so different programs appear as one service.",
     "missing_version": "Spans have no service.version, so Spanhouse cannot mark or compare releases.",
@@ -40,7 +29,7 @@ def find_missing_attributes(sample: Sample) -> Iterator[Occurrence]:
 
 def find_ids_in_names(sample: Sample) -> Iterator[Occurrence]:
     names = {span.operation for _, span in sample.spans()}
-    patterns = {name: _ID.subn("{id}", name[:_MAX_NAME_LENGTH]) for name in names}
+    patterns = {name: ID.subn("{id}", name[:_MAX_NAME_LENGTH]) for name in names}
     groups: defaultdict[tuple[str, str], list[tuple[str, Span]]] = defaultdict(list)
     for trace, span in sample.spans():
         pattern, ids = patterns[span.operation]

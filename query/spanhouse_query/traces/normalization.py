@@ -5,10 +5,12 @@ its own dialect, and keeps lists of different lengths apart.
 """
 
 import re
+from collections.abc import Callable
 from dataclasses import dataclass
 
 from spanhouse_storage.semantics.conventions import DB_QUERY
 from spanhouse_storage.semantics.span_columns import STATEMENT_TAGS
+lazy import re2
 
 from spanhouse_query.filters.values import Bindings
 
@@ -32,7 +34,8 @@ _COMMENT = r"--[^\n]*|/\*.*?\*/"
 _UUID = r"\b[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\b"
 _NUMBER = r"(?:\B-)?\b(?:0x[0-9a-f]+|\d+(?:\.\d+)?(?:e[+-]?\d+)?)\b"
 _SCALAR = rf"{_UUID}|{_NUMBER}|\b(?:true|false)\b"
-_PLACEHOLDER = r"\$\d+|\B:\d+|%s\b|%\(\w+\)s|@p\d+"
+# A long list can be cut within its last placeholder.
+_PLACEHOLDER = r"\$\d+|\B:\d+|%s\b|%\(\w+\)s|@p\d+|(?:%(?:\(\w*\)?)?|\$|@p?)$"
 _COLLECTION = r"""^\{\s*["'](?:find|insert|update|delete|aggregate|count|distinct|findAndModify)["']\s*:\s*"""
 
 KEY_PREFIX = r"[A-Za-z_.-]+:"
@@ -95,14 +98,12 @@ def dialect_of(system: str) -> Dialect:
     return next((dialect for dialect in _DIALECTS if system in dialect.systems), SQL)
 
 
-def normalize(text: str, system: str) -> str:
-    """Return the same as the expression of `normalize_sql`, without a query."""
+def normalize(text: str, system: str, replace: Callable[[str, str, str], str] | None = None) -> str:
+    """Return the same as the expression of `normalize_sql`, without a query. replace: another engine than RE2."""
     if not text:
         return ""
-    import re2  # takes time and memory at the start
-
     for pattern, replacement in dialect_of(system).replacements:
-        text = re2.sub(pattern, replacement, text)
+        text = (replace or re2.sub)(pattern, replacement, text)
     return text
 
 

@@ -11,6 +11,7 @@ from spanhouse_query.mcp.text import (
     quote,
 )
 from spanhouse_query.traces.calls import NO_CALL, Call, Calls
+from spanhouse_query.traces.steps import Step, find_step
 
 _MIN_FOLDED = 3
 _MAX_INDENT = 20
@@ -41,12 +42,17 @@ def outline(trace: Trace, failed_ids: set[str], critical_ids: set[str], calls: C
 
 
 def _fold(siblings: Sequence[Span], failed_ids: set[str], priorities: dict[str, int], calls: Calls) -> list[list[Span]]:
-    """Group the spans with the same name, call, outcome and calls of their children, sorted by start."""
+    """Group the spans with the same step, outcome and steps of their children, sorted by start."""
+
+    def describe(span: Span) -> tuple[str, Step, str]:
+        call = calls.get(span.id, NO_CALL)
+        return span.service, find_step(span.name, call), call.status_code
+
     groups: dict[object, list[Span]] = defaultdict(list)
     for span in siblings:
-        callees = frozenset((child.service, calls.get(child.id)) for child in span.children)
+        callees = frozenset(map(describe, span.children))
         outcome = span.status, span.id in failed_ids, priorities[span.id] == _FAILED
-        groups[span.service, span.name, calls.get(span.id), outcome, callees].append(span)
+        groups[describe(span), outcome, callees].append(span)
     folded = [group for group in groups.values() if len(group) >= _MIN_FOLDED]
     single = [[span] for group in groups.values() if len(group) < _MIN_FOLDED for span in group]
     return sorted([*folded, *single], key=lambda group: group[0].start)

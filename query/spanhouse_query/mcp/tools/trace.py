@@ -54,7 +54,7 @@ async def get_trace(source: Source, arguments: TraceArguments) -> Report:
         finding += " It has expired, so searches may not find it, and a large trace can be incomplete."
     report = Report(finding, source.link(f"/traces/{trace_id}"))
     calls = {
-        span_id: Call(group["status_code"], group["peer"], group["statement"])
+        span_id: Call(group["status_code"], group["peer"], group["statement"], group["path"])
         for group in analysis["calls"]
         for span_id in group["spans"]
     }
@@ -146,7 +146,9 @@ def _failure_row(failure: Json, calls: Calls, root_succeeded: bool) -> str:
 
 
 def _target(row: Json) -> str:
-    return operation(row) + call_details(Call("", row["peer"], row["statement"]))
+    has_route = not row["statement"] and row["step"] != row["operation"]
+    route = f" step={quote(row['step'])}" if has_route else ""
+    return operation(row) + call_details(Call("", row["peer"], row["statement"])) + route
 
 
 def _findings(analysis: Json) -> Iterator[str]:

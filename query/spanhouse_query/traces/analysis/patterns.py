@@ -9,8 +9,7 @@ from itertools import pairwise
 
 from spanhouse_query.traces.analysis.tree import Span, SpanTree
 from spanhouse_query.traces.calls import NO_CALL, Calls
-
-MIN_REPETITIONS = 5
+from spanhouse_query.traces.steps import MIN_REPETITIONS, find_step
 
 
 def find_repeated_calls(tree: SpanTree, calls: Calls) -> list[tuple[Span, list[Span]]]:
@@ -42,7 +41,7 @@ def _find_retries(spans: Sequence[Span], calls: Calls) -> list[list[Span]]:
         # Clients and proxies give requests for different paths the same name.
         first, second = calls.get(previous.id, NO_CALL), calls.get(span.id, NO_CALL)
         has_same_path = (first.path, first.served_path) == (second.path, second.served_path)
-        if previous.is_error and previous.end <= span.start and has_same_path:
+        if previous.is_error and previous.end <= span.start and has_same_path and previous.operation == span.operation:
             series[-1].append(span)
         else:
             series.append([span])
@@ -50,13 +49,12 @@ def _find_retries(spans: Sequence[Span], calls: Calls) -> list[list[Span]]:
 
 
 def _equal_siblings(tree: SpanTree, calls: Calls) -> Iterator[tuple[Span, list[Span]]]:
-    """Yield each parent with two or more children that have the same service, operation, kind, peer and statement."""
+    """Yield each parent with two or more children that have the same service, kind and step."""
     for parent, children in zip(tree.spans, tree.children, strict=True):
-        groups: dict[tuple[str, ...], list[Span]] = defaultdict(list)
+        groups: dict[object, list[Span]] = defaultdict(list)
         for child in children:
             span = tree.spans[child]
-            call = calls.get(span.id, NO_CALL)
-            groups[span.service, span.operation, span.kind, call.peer, call.statement].append(span)
+            groups[span.service, span.kind, find_step(span.operation, calls.get(span.id, NO_CALL))].append(span)
         for group in groups.values():
             if len(group) > 1:
                 yield parent, group

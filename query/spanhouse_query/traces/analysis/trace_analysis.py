@@ -24,6 +24,7 @@ from spanhouse_query.traces.analysis.patterns import (
 from spanhouse_query.traces.analysis.tree import Span, SpanTree, read_tree
 from spanhouse_query.traces.calls import NO_CALL, Call, Calls, read_calls
 from spanhouse_query.traces.extent import MAX_SPANS, locate_trace
+from spanhouse_query.traces.steps import find_step
 
 MAX_ITEMS = 50
 _MAX_SEGMENTS = 1_000
@@ -65,10 +66,12 @@ class CallTarget(BaseModel):
 
     peer: str = Field(description="The service, host, database or queue, or an empty text.")
     statement: str = Field(description="The statement without its values, or an empty text.")
+    target: str = Field(description="The target of the step: the peer, without what differs between two runs.")
+    step: str = Field(description="The text of the step: the statement, the route or the name, without values.")
 
 
 class CallGroup(CallTarget):
-    """Spans with the same peer, statement, path and status code."""
+    """Spans with the same step, peer, path and status code."""
 
     status_code: str = Field(description="Such as `HTTP 429` or `gRPC 14`, or an empty text.")
     path: str = Field(description="The path of the called URL without its query, or an empty text.")
@@ -206,16 +209,21 @@ def _names(span: Span) -> dict[str, str]:
 
 def _call_names(span: Span, calls: Calls) -> dict[str, str]:
     call = calls.get(span.id, NO_CALL)
-    return {"service": span.service, "operation": span.operation, "peer": call.peer, "statement": call.statement}
+    return {"service": span.service, "operation": span.operation, **_describe_target(span.operation, call)}
+
+
+def _describe_target(operation: str, call: Call) -> dict[str, str]:
+    step = find_step(operation, call)
+    return {"peer": call.peer, "statement": call.statement, "target": step.target, "step": step.text}
 
 
 def group_calls(tree: SpanTree, calls: Calls) -> list[CallGroup]:
-    span_ids: dict[Call, list[str]] = defaultdict(list)
+    span_ids: dict[tuple[str, Call], list[str]] = defaultdict(list)
     for span in tree.spans:
-        span_ids[calls.get(span.id, NO_CALL)._replace(served_path="")].append(span.id)
+        span_ids[span.operation, calls.get(span.id, NO_CALL)._replace(served_path="")].append(span.id)
     return [
-        CallGroup(status_code=call.status_code, peer=call.peer, statement=call.statement, path=call.path, spans=ids)
-        for call, ids in span_ids.items()
+        CallGroup(status_code=call.status_code, path=call.path, spans=ids, **_describe_target(operation, call))
+        for (operation, call), ids in span_ids.items()
         if call != NO_CALL
     ]
 

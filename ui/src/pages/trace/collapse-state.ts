@@ -1,5 +1,6 @@
 import { useMemo, useState } from "preact/hooks";
 
+import type { Calls } from "./analysis-query";
 import { type SpanGroup, findGroups } from "./span-groups";
 import { findParentsAtDepth, visibleSpans } from "./visible-spans";
 import type { Trace } from "./trace";
@@ -19,8 +20,8 @@ export interface CollapseState {
 }
 
 /** Keep which spans and groups of a trace are collapsed. */
-export function useCollapseState(trace: Trace): CollapseState {
-  const groups = useMemo(() => findGroups(trace), [trace]);
+export function useCollapseState(trace: Trace, calls: Calls): CollapseState {
+  const groups = useMemo(() => findGroups(trace, calls), [trace, calls]);
   const [collapsedSpans, setCollapsedSpans] = useSpanSet(trace);
   const [expandedGroups, setExpandedGroups] = useSpanSet(trace);
   const collapsedGroups = useMemo(

@@ -2,7 +2,7 @@ import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 
 import type { ClockSkew, FailurePath, SpanName, TraceFindings } from "../../api/schemas";
-import { formatDuration, plural } from "../../format";
+import { formatDuration, plural, shortenStatement } from "../../format";
 import { Badge } from "../../components/badge";
 import { Name } from "../../components/name";
 import { setParameters } from "../../state/location";
@@ -72,7 +72,7 @@ function describePatterns({ duration_ns, repeated, retries, queued, clock_skew }
       kind: repetition.in_turn ? "Sequential calls" : "Parallel calls",
       text: (
         <>
-          {repetition.calls} × <OperationName span={repetition} /> from <Name value={repetition.parent.service} />,{" "}
+          {repetition.calls} × <OperationName span={{ ...repetition, operation: shortenStatement(repetition.step) }} /> from <Name value={repetition.parent.service} />,{" "}
           {formatDuration(repetition.duration_ns)} in total
         </>
       ),

@@ -44,9 +44,9 @@ interface Props {
 /** The page of a trace with its views, the selected span and keyboard shortcuts. */
 export function TraceView({ id, trace, reload }: Props) {
   const [selectedId, selectId] = useSelectedSpan(() => trace.spans[findFirstFailure(trace)]?.id ?? "");
-  const collapseState = useCollapseState(trace);
   const logs = useTraceLogs(id, trace);
   const { findings, calls } = useTraceAnalysis(id, trace.spans.length);
+  const collapseState = useCollapseState(trace, calls);
   const [levels, setLevels] = useState("0");
   const containerRef = useRef<HTMLDivElement>(null);
   const isStored = !useFile();
@@ -58,7 +58,7 @@ export function TraceView({ id, trace, reload }: Props) {
   const selectedIndex = useMemo(() => trace.spans.findIndex((span) => span.id === selectedId), [trace, selectedId]);
   const selectedSpan = trace.spans[selectedIndex];
 
-  useEffect(() => collapseState.reveal(selectedIndex), [selectedSpan?.id]);
+  useEffect(() => collapseState.reveal(selectedIndex), [selectedSpan?.id, calls]);
 
   const selectSpan = (index: number) => selectId(trace.spans[index]?.id ?? "");
   const setTimeWindow = (next: TimeWindow) =>

@@ -53,7 +53,7 @@ export function WaterfallRow({
   const hiddenCount = group?.count ?? span.subtreeEnd - index - 1;
   const { start, end } = group ?? span;
   const isClosed = isCollapsed || group !== undefined;
-  const call = group ? undefined : calls.get(span.id); // the spans of a group can have different calls
+  const call = calls.get(span.id);
   const hasServiceOfParent = trace.spans[span.parentIndex]?.service === span.service;
   return (
     <div
@@ -87,7 +87,7 @@ export function WaterfallRow({
         <span class="operation">
           <Name value={span.name} />
         </span>
-        {call && <CallTarget trace={trace} index={index} call={call} />}
+        {call && <CallTarget trace={trace} index={index} call={call} isGroup={group !== undefined} />}
         {isClosed && <span class="quiet">{group ? `${hiddenCount} more` : `+${hiddenCount}`}</span>}
         <SpanWarnings trace={trace} span={span} />
         <LogMark entries={entriesOfSpans(logs, index, isClosed ? (group ?? span).subtreeEnd : index + 1)} />
@@ -110,11 +110,11 @@ export function WaterfallRow({
 }
 
 /** The peer of a call with its path or statement. The service that answered says more than its address. */
-function CallTarget({ trace: { spans, services }, index, call }: { trace: Trace; index: number; call: CallGroup }) {
+function CallTarget({ trace: { spans, services }, index, call, isGroup }: { trace: Trace; index: number; call: CallGroup; isGroup: boolean }) {
   const [span, child] = [spans[index]!, spans[index + 1]];
   const isAnswered = span.kind === "client" && child?.parentIndex === index && child.kind === "server";
   const peer = isAnswered ? services[child.service] : call.peer.split("@")[0];
-  const subject = call.statement || call.path;
+  const subject = isGroup ? call.step : call.statement || call.path;
   const parts = [peer, span.name.includes(subject) ? "" : shortenStatement(subject)].filter(Boolean);
   if (!parts.length) return null;
   return (
