@@ -1,6 +1,6 @@
 """Spanhouse's collector: receives OpenTelemetry data and exports it to ClickHouse."""
 
-from spanhouse_collector.collector import Collector
-from spanhouse_collector.config import CollectorConfig, Rate, RollupConfig
+lazy from spanhouse_collector.collector import Collector
+lazy from spanhouse_collector.config import CollectorConfig, Rate, RollupConfig
 
 __all__ = ["Collector", "CollectorConfig", "Rate", "RollupConfig"]

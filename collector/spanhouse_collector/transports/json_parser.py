@@ -10,6 +10,8 @@ import json.scanner
 import re
 import time
 from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
 from dataclasses import dataclass
 from typing import Any
 
@@ -32,6 +34,14 @@ _OBJECTS_PER_TIME_CHECK = 1024
 
 _BLANK = re.compile(r"[ \t\r\n\x00]*")
 _ATTRIBUTE_KEY = re.compile(r'"key"\s*:')
+_has_limits = ContextVar("has_limits", default=True)
+
+
+@contextmanager
+def without_limits() -> Iterator[None]:
+    """Parse bodies of any size in the block. This is for a command that reads the user's own file."""
+    with _has_limits.set(False):
+        yield
 
 
 def parse_documents(body: bytes, repairs: Repairs, convert: Callable[[JsonObject], Any] | None = None) -> Iterator[Any]:
@@ -41,9 +51,10 @@ def parse_documents(body: bytes, repairs: Repairs, convert: Callable[[JsonObject
     have long lists without objects. Raises MalformedRequest for invalid JSON, PayloadTooLarge beyond a limit.
     """
     text = _decode(body, repairs)
-    _check_density(text)
-    decoder = json.JSONDecoder(object_hook=_with_limits(convert or dict), strict=False)
-    if convert is None and len(text) > _UNINTERRUPTED_CHARACTERS:
+    if has_limits := _has_limits.get():
+        _check_density(text)
+    decoder = json.JSONDecoder(object_hook=_with_limits(convert or dict) if has_limits else convert, strict=False)
+    if has_limits and convert is None and len(text) > _UNINTERRUPTED_CHARACTERS:
         # The scanner in C would block other threads until the next object.
         decoder.scan_once = json.scanner.py_make_scanner(decoder)  # type: ignore[attr-defined]
     position = _skip_blank(text, 0)

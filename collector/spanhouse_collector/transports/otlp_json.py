@@ -28,6 +28,7 @@ _ID_FIELDS = ("traceId", "spanId", "parentSpanId")
 _REQUEST_START = re.compile(rb'\s*+\{\s*+"resource_?(?i:spans|metrics|logs)"')
 # The depth of the arrays `spans` and `logRecords` in a request, and that of `dataPoints`.
 _RECORDS_DEPTH, _POINTS_DEPTH = 6, 9
+_MAX_KNOWN, _MAX_KNOWN_BYTES = 10_000, 1000
 
 
 def request_from_json(signal: OtlpSignal, body: bytes, repairs: Repairs, max_items: int | None = None) -> bytes:
@@ -46,13 +47,28 @@ def request_from_json(signal: OtlpSignal, body: bytes, repairs: Repairs, max_ite
     encode_attribute, encode_value = message_encoder(KeyValue.DESCRIPTOR), message_encoder(AnyValue.DESCRIPTOR)
     (items_field,) = signal.request_type.DESCRIPTOR.fields_by_camelcase_name
     requests: list[bytes] = []
+    known: dict[object, bytes] = {}  # most texts and attributes occur again and again
 
     def encode_attributes(document: JsonObject) -> Any:
         """Convert an attribute or its value to protobuf as soon as it is parsed, which takes a tenth of the memory."""
+        text_key: str | tuple[str, bytes] | None = None
         if "key" in document:
-            return encode_attribute(document, repairs)
-        is_value = len(document) == 1 and _VALUE_FIELDS.issuperset(document)
-        return encode_value(document, repairs) if is_value else document
+            encode, name, value = encode_attribute, document["key"], document.get("value")
+            if type(name) is str and type(value) is bytes:
+                text_key = name, value
+        elif len(document) == 1 and _VALUE_FIELDS.issuperset(document):
+            encode, text = encode_value, document.get("stringValue")
+            if type(text) is str:
+                text_key = text
+        else:
+            return document
+        if (content := known.get(text_key)) is None:
+            repairs_before = repairs.count
+            content = encode(document, repairs)
+            is_small = len(content) <= _MAX_KNOWN_BYTES and len(known) < _MAX_KNOWN
+            if text_key is not None and is_small and repairs.count == repairs_before:
+                known[text_key] = content
+        return content
 
     other_signals: list[str] = []
     for document in parse_documents(body, repairs, encode_attributes):
