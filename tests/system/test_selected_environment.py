@@ -60,6 +60,7 @@ REQUESTS = {
     "/api/v1/select/stacks": [{"q": None}],
     "/api/v1/services/{service}/health": [{"window": "1h"}],
     "/api/v1/insights/overview": [{"at": START}],
+    "/api/v1/diff": [{"baseline_q": "duration > 1ns"}],
     "/api/v1/explain": [{"from": END // SECOND - 300}],
     "/api/v1/metrics/query": [{}, {"metric": "sold"}],
     "/api/v1/metrics/query_range": [{"group_by": "owner"}],
@@ -105,6 +106,7 @@ EXCEPTIONS = {
 # The shop has nothing that these routes would show differently for staging.
 WITHOUT_DATA = {
     *("/api/v1/services/{service}/call-targets", "/api/v1/services/{service}/pods", "/api/v1/select/stacks"),
+    "/api/v1/repeated-steps",
     *("/api/v1/metrics/promql", "/loki/api/v1/labels", "/loki/api/v1/label"),
 }
 # The first depend on the moment of a request, or on its work. A series has the same labels whatever is selected, so it

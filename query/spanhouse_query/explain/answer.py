@@ -24,7 +24,7 @@ class Evidence(Answer):
     type: EvidenceType = Field(
         description="self: an operation takes longer, without its children. gap: calls spend more time between two "
         "services, or messages in a queue. peer: calls to a database or another peer without spans take longer. "
-        "calls: an operation repeats a step more often. errors: more failures begin here. path: an operation leaves "
+        "calls: an operation runs steps more often. errors: more failures begin here. path: an operation leaves "
         "out steps or takes new ones. usage: a pod nears its limit of CPU or memory. logs: an operation logs a "
         "pattern more often, or no longer logs a usual one. status: a service rejects more requests, as with 401. "
         "timeout: a caller gives up sooner than before. pool: a service waits for connections. workers: a slow node "

@@ -9,7 +9,7 @@ from spanhouse_query.explain.answer import ErrorChange, LatencyChange, MixChange
 from spanhouse_query.explain.finding import format_share, name_request
 from spanhouse_query.explain.forest import Forest
 from spanhouse_query.explain.parts import PART_TYPES, Parts
-from spanhouse_query.explain.statistics import MIN_Z, Floats, share_z
+from spanhouse_query.traces.statistics import MIN_Z, Floats, share_z
 
 _MIN_TAIL = 5
 # The mix is reported if it changes the latency by a tenth, and explains a quarter of the change.

@@ -17,7 +17,7 @@ from typing import NamedTuple
 import numpy as np
 from spanhouse_storage.columns import Flags
 
-from spanhouse_query.explain.statistics import LIKELY_Z, MIN_Z, Floats
+from spanhouse_query.traces.statistics import LIKELY_Z, MIN_Z, Floats
 
 _ERRORS, _LATENCY, _RATE = range(3)
 _STEP_AXIS = 2

@@ -11,7 +11,7 @@ from spanhouse_query.explain.edge_totals import Edges, EdgeTotals, compare_share
 from spanhouse_query.explain.finding import MIN_ADDED_SHARE, Finding, format_share, rate_slowdown, shown
 from spanhouse_query.explain.parts import Part
 from spanhouse_query.explain.slow_parts import describe_slowdown
-from spanhouse_query.explain.statistics import MIN_Z, has_doubled
+from spanhouse_query.traces.statistics import MIN_Z, has_doubled
 
 
 def select_below(edges: Edges, services: Collection[str]) -> Edges:

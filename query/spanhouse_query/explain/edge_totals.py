@@ -8,8 +8,8 @@ from spanhouse_calls.edges import LATENCIES, EdgeKey, EdgeTable
 from spanhouse_calls.sketches import Sketches, bucket_midpoints
 
 from spanhouse_query.explain.finding import MIN_FACTOR
-from spanhouse_query.explain.statistics import MIN_Z, Floats, rise_z, share_z
 from spanhouse_query.queues.flows import count_messages
+from spanhouse_query.traces.statistics import MIN_Z, Floats, rise_z, share_z
 
 # Consecutive calls are not independent, so more than these add no certainty.
 MAX_CALLS = 200

@@ -7,6 +7,8 @@ from itertools import chain
 from anyio import to_thread
 from spanhouse_runtime.units import MINUTE_NS, SECOND_NS, round_up
 
+from spanhouse_query.explain.added_steps import find_added_steps
+from spanhouse_query.explain.all_clear import MIN_TRACES, count_needed_traces, find_contradiction
 from spanhouse_query.explain.answer import ExaminedRange, ExplainedCause, Explanation
 from spanhouse_query.explain.attributes import Separation, separate
 from spanhouse_query.explain.budget import Budget
@@ -43,8 +45,6 @@ from spanhouse_query.traces.sample_plan import Plan
 
 # SDKs send spans every five seconds. Until its server span has arrived, a call looks as if nobody had answered it.
 _SPAN_DELAY = 10 * SECOND_NS
-# With fewer traces, even a large change may not show.
-TRACES_FOR_NO_CHANGE = 20
 _CAUSES_WITH_ATTRIBUTES = 3
 _MIN_SCORE_FOR_ATTRIBUTES = 0.1
 # The calls of the last minutes have no rollup yet. Matching them costs too much where the traffic is heavy.
@@ -111,6 +111,8 @@ async def _explain_traces(
         return explanation
     explanation.latency, explanation.mix, explanation.errors = changes.latency, changes.mix, changes.errors
     forest, plans = changes.forest, [before.plan, after.plan]
+    if changes.latency:  # without it, there is no baseline
+        changes = await budget.attempt("steps", find_added_steps(context, changes, plans)) or changes
     senders = await budget.attempt("senders", read_senders(context, forest)) or Senders.unknown(forest)
     releases = find_releases(forest, senders)
     findings = await _collect_findings(context, question, changes, before, after, budget)
@@ -130,10 +132,13 @@ async def _explain_traces(
     explanation.triggers = await budget.attempt("triggers", triggers) or []
     await budget.attempt("attributes", _add_attributes(context, forest, suspects, explanation.causes, plans), share=1)
     explanation.meta = await reader.meta(truncated=len(suspects) > question.limit, kept_from=kept_from)
-    if suspects or min(before.traces, after.traces) >= TRACES_FOR_NO_CHANGE:
-        explanation.verdict = judge(suspects, may_be_harmed=bool(rollup_harm or changes.harms or budget.omitted))
+    traces = min(before.traces, after.traces)
+    doubt = find_contradiction(changes, before.traces, after.traces) if traces >= MIN_TRACES else ""
+    if suspects or doubt or traces >= count_needed_traces(None if changes.harms else question.percentile):
+        may_be_harmed = bool(rollup_harm or changes.harms or doubt or budget.omitted)
+        explanation.verdict = judge(suspects, may_be_harmed=may_be_harmed)
         explanation.improvements = await to_thread.run_sync(find_improvements, forest)
-        explanation.lines = summarize(explanation, changes, suspects, rollup_harm)
+        explanation.lines = summarize(explanation, changes, suspects, rollup_harm, doubt)
     return explanation
 
 
@@ -172,7 +177,7 @@ async def _explain_rollups(context: RequestContext, question: Question, kept_fro
     explanation.baseline, explanation.window = _describe_range(baseline), _describe_range(window)
     explanation.causes = describe_causes(suspects, question.limit)
     calls = min(sum(totals.stored for totals in edges.values()) for edges in (before, after))
-    if suspects or calls >= TRACES_FOR_NO_CHANGE:
+    if suspects or calls >= MIN_TRACES:
         explanation.verdict = "unclear" if suspects or budget.omitted else "no_change"
     explanation.summary = summarize_rollups(explanation)
     return explanation

@@ -11,7 +11,7 @@ from spanhouse_storage.columns import Flags
 from spanhouse_query.explain.answer import Evidence
 from spanhouse_query.explain.finding import Finding, filter_of, format_share, most_frequent, name_operation, shown
 from spanhouse_query.explain.forest import Forest
-from spanhouse_query.explain.statistics import LIKELY_Z, MIN_Z, Members, count_z, has_doubled, share_z
+from spanhouse_query.traces.statistics import LIKELY_Z, MIN_Z, Members, count_z, has_doubled, share_z
 
 FAILURE_TYPES = ("errors", "status", "timeout")
 

@@ -13,9 +13,9 @@ from spanhouse_runtime.units import SECOND_NS, humanize_duration
 
 from spanhouse_query.explain.answer import Evidence, SharedPlace
 from spanhouse_query.explain.forest import Forest
-from spanhouse_query.explain.statistics import LIKELY_Z
 from spanhouse_query.filters.formatting import format_value
 from spanhouse_query.service_map.answer import label
+from spanhouse_query.traces.statistics import LIKELY_Z
 
 MIN_FACTOR = 1.5
 MIN_ADDED_SHARE = 0.05

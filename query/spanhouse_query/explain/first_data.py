@@ -4,9 +4,10 @@ from dataclasses import replace
 
 from spanhouse_runtime.units import MILLISECOND_NS, SECOND_NS
 
+from spanhouse_query.explain.all_clear import MIN_TRACES
 from spanhouse_query.explain.answer import Explanation
 from spanhouse_query.explain.budget import Budget
-from spanhouse_query.explain.explanation import TRACES_FOR_NO_CHANGE, explain
+from spanhouse_query.explain.explanation import explain
 from spanhouse_query.explain.question import Question
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.store_access.time_range import TimeRange
@@ -24,7 +25,7 @@ WHERE tenant = {tenant:String} AND (empty({services:Array(String)}) OR service I
 async def explain_with_any_baseline(context: RequestContext, question: Question) -> Explanation:
     """Explain a question. If its baseline has too few traces, use the first third of the data since then."""
     explanation = await explain(context, question)
-    if explanation.verdict != "no_data" or explanation.window.traces < 2 * TRACES_FOR_NO_CHANGE:
+    if explanation.verdict != "no_data" or explanation.window.traces < 2 * MIN_TRACES:
         return explanation
     window = question.window
     bounds = {"first_minute": question.baseline.start // SECOND_NS, "end": window.end // SECOND_NS}

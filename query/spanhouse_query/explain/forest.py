@@ -16,7 +16,7 @@ lazy from spanhouse_native import is_rejection
 from spanhouse_query.explain.own_time import measure_own_times
 from spanhouse_query.explain.question import Question
 from spanhouse_query.explain.sample import Sample, Spans
-from spanhouse_query.explain.statistics import Floats
+from spanhouse_query.traces.statistics import Floats
 
 _MAX_EXAMPLES = 3
 _RENEWAL_CODES = ("CANCELLED", "DEADLINE_EXCEEDED")

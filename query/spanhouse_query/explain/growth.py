@@ -7,7 +7,7 @@ from spanhouse_calls.groups import Integers, group_rows
 
 from spanhouse_query.explain.finding import MIN_ADDED_SHARE, MIN_FACTOR
 from spanhouse_query.explain.forest import Forest
-from spanhouse_query.explain.statistics import MIN_Z, Floats, TraceMeans, quantile
+from spanhouse_query.traces.statistics import MIN_Z, Floats, TraceMeans, quantile
 
 MIN_TRACES = 2
 _MAX_FINDINGS = 100

@@ -23,7 +23,7 @@ from spanhouse_query.explain.finding import (
 )
 from spanhouse_query.explain.forest import Forest
 from spanhouse_query.explain.growth import compare_means
-from spanhouse_query.explain.statistics import LIKELY_Z, MIN_Z, Members, count_z, has_doubled, min_z, rise_z, share_z
+from spanhouse_query.traces.statistics import LIKELY_Z, MIN_Z, Members, count_z, has_doubled, min_z, rise_z, share_z
 
 _SLOWER = 1.2
 _FEWER = 10
@@ -66,21 +66,26 @@ def find_harms(
     expected_ns = latency.before_ns + max(0, mix.added_ns if mix else 0)
     durations = (forest.spans.duration[rows].astype(np.float64) for rows in requests)
     if latency.after_ns >= _SLOWER * expected_ns and rise_z(*durations) >= MIN_Z:
-        text = f"{_name_group(forest, requests[1])[0]} {_describe_latency(latency)}"
+        text = f"{_name_group(forest, requests[1])[0]} {describe_latency(latency)}"
         excess = (latency.after_ns - latency.before_ns) * forest.spans.count[requests[1]].sum()
         harms.append(Harm("time", text, "", True, excess, requests[1]))
     rows = np.flatnonzero(forest.is_request & forest.is_sampled)
     for key in (forest.spans.service, forest.operation):
         group = group_rows(key[rows])[0]
         harms += [*_find_failures(forest, rows, group), *_find_slowdowns(forest, rows, group, MIN_FACTOR)]
-    # Requests of one name can take several paths, of which only one has the slower step.
+    return [*find_affected_harms(forest, harms, findings), *_find_missing_requests(forest, seconds)]
+
+
+def find_affected_harms(forest: Forest, known: Sequence[Harm], findings: Sequence[Finding]) -> list[Harm]:
+    """Add the harm to the requests of each finding. Those of one name can take several paths, and one is slower."""
+    harms = list(known)
     for finding in findings:
         if finding.evidence.added_ns and finding.is_strong and not any(select_related(forest, harms, finding)):
             usual = finding.unaffected[~forest.in_window[finding.unaffected]]
             rows = np.unique(forest.request[np.append(usual, finding.affected)])
             slowdowns = _find_slowdowns(forest, rows, np.zeros(len(rows), np.int64), _SLOWER)
             harms += [harm._replace(text=f"the affected {harm.text}") for harm in slowdowns]
-    return [*harms, *_find_missing_requests(forest, seconds)]
+    return harms
 
 
 def select_related(forest: Forest, harms: Sequence[Harm], finding: Finding) -> Iterator[Harm]:
@@ -106,7 +111,7 @@ def describe_effect(forest: Forest, harms: Sequence[Harm], latency: LatencyChang
         if measure == "time":
             harm = _narrow(forest, harm, [own for own in of_measure if own.name and own.name not in cause])
         is_slower_too = measure != "time" and latency.after_ns >= MIN_FACTOR * latency.before_ns
-        text = f"{harm.text}, and requests {_describe_latency(latency)}" if is_slower_too else harm.text
+        text = f"{harm.text}, and requests {describe_latency(latency)}" if is_slower_too else harm.text
         return text[0].upper() + text[1:]
     return ""
 
@@ -190,6 +195,6 @@ def _name_group(forest: Forest, requests: Integers) -> tuple[str, str]:
     return f"requests of {shown(forest.names[service[0]])}", ""
 
 
-def _describe_latency(latency: LatencyChange) -> str:
+def describe_latency(latency: LatencyChange) -> str:
     measure = "on average" if latency.percentile is None else f"at p{latency.percentile:g}"
     return f"take {measure} {describe_change(latency.before_ns, latency.after_ns)}"

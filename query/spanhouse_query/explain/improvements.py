@@ -19,7 +19,7 @@ from spanhouse_query.explain.finding import (
 )
 from spanhouse_query.explain.forest import Forest
 from spanhouse_query.explain.growth import MIN_TRACES, compare_means
-from spanhouse_query.explain.statistics import LIKELY_Z, has_doubled, select_significant, share_z
+from spanhouse_query.traces.statistics import LIKELY_Z, has_doubled, select_significant, share_z
 
 _MAX_OF_TYPE = 3
 _MIN_RECOVERY = 30 * SECOND_NS

@@ -13,8 +13,8 @@ from spanhouse_query.explain.answer import Evidence
 from spanhouse_query.explain.finding import Finding, filter_of, format_share, name_operation
 from spanhouse_query.explain.forest import Forest
 from spanhouse_query.explain.log_sample import LoggedSpans, Message
-from spanhouse_query.explain.statistics import LIKELY_Z, Members, select_significant, share_z
 from spanhouse_query.store_access.compute_budget import check_deadline
+from spanhouse_query.traces.statistics import LIKELY_Z, Members, select_significant, share_z
 
 _MIN_TRACES = 5
 _MIN_FACTOR = 2

@@ -23,12 +23,12 @@ from spanhouse_query.explain.budget import Budget
 from spanhouse_query.explain.change_points import Split, find_split, refine_split
 from spanhouse_query.explain.operations import read_view
 from spanhouse_query.explain.question import Question
-from spanhouse_query.explain.statistics import Floats
 from spanhouse_query.filters.span_filter import SpanFilter
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.services.requests import RequestView
 from spanhouse_query.services.rollups import select_red_source
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
+from spanhouse_query.traces.statistics import Floats
 
 # The history is the time that is read before the searched range. It shows the level before an early change.
 _MIN_HISTORY = 30 * MINUTE_NS

@@ -5,11 +5,11 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from spanhouse_query.explain.question import Question
-from spanhouse_query.explain.statistics import share_z
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.services.requests import RequestView
 from spanhouse_query.services.rollups import select_red_source
 from spanhouse_query.store_access.time_range import TimeRange
+from spanhouse_query.traces.statistics import share_z
 
 _MAX_OPERATIONS = 10_000
 _MAX_BOOSTED = 20

@@ -7,7 +7,7 @@ from spanhouse_runtime.units import MILLISECOND_NS
 from spanhouse_storage.columns import Flags
 
 from spanhouse_query.explain.sample import Spans
-from spanhouse_query.explain.statistics import Floats
+from spanhouse_query.traces.statistics import Floats
 
 _MIN_OVERLAP = 0.9
 _MAX_OVERHANG = 5 * MILLISECOND_NS

@@ -21,7 +21,7 @@ from spanhouse_query.explain.finding import (
 )
 from spanhouse_query.explain.forest import Forest
 from spanhouse_query.explain.slow_parts import describe_step
-from spanhouse_query.explain.statistics import LIKELY_Z, Members, select_significant, share_z
+from spanhouse_query.traces.statistics import LIKELY_Z, Members, select_significant, share_z
 
 _MIN_TRACES = 5
 # A single client can take an unusual path several times in a row.

@@ -11,7 +11,7 @@ from spanhouse_query.explain.answer import SharedPlace
 from spanhouse_query.explain.finding import Finding, most_frequent, shown
 from spanhouse_query.explain.forest import Forest
 from spanhouse_query.explain.senders import PLACE_KEYS, Place, Senders
-from spanhouse_query.explain.statistics import MIN_Z, share_z
+from spanhouse_query.traces.statistics import MIN_Z, share_z
 
 _MIN_SHARE = 0.8
 _MIN_LEAD = 0.4

@@ -10,7 +10,7 @@ from spanhouse_runtime.units import MILLISECOND_NS, humanize_duration
 from spanhouse_query.explain.answer import Evidence
 from spanhouse_query.explain.edge_totals import Edges, EdgeTotals, compare_shares
 from spanhouse_query.explain.finding import Finding, format_share, is_among, rate_slowdown, shown
-from spanhouse_query.explain.statistics import LIKELY_Z, MIN_Z
+from spanhouse_query.traces.statistics import LIKELY_Z, MIN_Z
 
 _MIN_ADDED_WAIT = 100 * MILLISECOND_NS
 # No request waits for a message, so a long wait must not outweigh every other finding.

@@ -20,12 +20,12 @@ from spanhouse_query.explain.edge_totals import MAX_CALLS, capped_mean, spread_q
 from spanhouse_query.explain.finding import MIN_FACTOR, describe_change, format_share, shown
 from spanhouse_query.explain.operations import read_view
 from spanhouse_query.explain.question import Question
-from spanhouse_query.explain.statistics import Floats, count_outliers, has_doubled, min_z, outlier_z, rise_z, share_z
 from spanhouse_query.filters.operation_names import has_operation
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.services.requests import RequestView
 from spanhouse_query.services.rollups import CLIENT_ERRORS, select_red_source
 from spanhouse_query.store_access.time_range import TimeRange
+from spanhouse_query.traces.statistics import Floats, count_outliers, has_doubled, min_z, outlier_z, rise_z, share_z
 
 _MAX_GROUPS = 2000
 _MIN_STORED = 3

@@ -35,7 +35,7 @@ from spanhouse_query.explain.growth import (
     usual_durations,
 )
 from spanhouse_query.explain.parts import Part, Parts
-from spanhouse_query.explain.statistics import Members
+from spanhouse_query.traces.statistics import Members
 
 _MIN_COMMON_FACTOR = 1.4
 _MOSTLY = 2 / 3
@@ -143,8 +143,7 @@ def find_repeated_steps(forest: Forest, is_examined: Flags) -> Iterator[Finding]
             **fields,
         )
         subject = forest.operation[span], forest.kind_of_step[repeated]
-        calls = np.flatnonzero(np.isin(forest.parent, affected) & (forest.kind_of_step == subject[1]))
-        yield Finding(service, evidence, *rate_slowdown(z, shares[number]), "", affected, unaffected, subject, calls)
+        yield Finding(service, evidence, *rate_slowdown(z, shares[number]), "", affected, unaffected, subject)
 
 
 def describe_slowdown(part: Part, before: float, after: float) -> dict[str, Any]:

@@ -8,6 +8,7 @@ from collections.abc import Collection, Sequence
 
 from spanhouse_runtime.units import humanize_duration
 
+from spanhouse_query.explain.all_clear import MIN_TRACES, count_needed_traces
 from spanhouse_query.explain.answer import Evidence, ExplainedCause, Explanation, LineType, SummaryLine
 from spanhouse_query.explain.failures import FAILURE_TYPES
 from spanhouse_query.explain.finding import format_clock, shown
@@ -20,6 +21,7 @@ from spanhouse_query.explain.trace_comparison import Changes
 
 _NO_CHANGE = "No service has made requests slower or less reliable."
 _NO_HARM = "Requests are not clearly slower or less reliable."
+_MAY_BE_CHANCE = ", but among these traces, that can be chance."
 _NO_CAUSE = "No examined trace shows why."
 # The kinds of evidence that can say why something changed, with the most specific first, and effects last.
 # time: a metric that adds up time. warning: one that the changed operation logs.
@@ -58,6 +60,8 @@ def _write_headline(explanation: Explanation) -> str:
     if explanation.verdict == "no_change":
         return "Requests have improved" if explanation.improvements else "Nothing has become worse"
     if not explanation.causes:
+        if any(line.text.endswith(_MAY_BE_CHANCE) for line in explanation.lines):
+            return "Requests may have become worse"
         is_harmed = any(line.type == "place" for line in explanation.lines)
         return "Requests have become worse, and the cause is unknown" if is_harmed else "The analysis is incomplete"
     if explanation.verdict == "unclear":
@@ -83,13 +87,14 @@ def _write_cause_headline(cause: ExplainedCause) -> str:
 
 
 def summarize(
-    explanation: Explanation, changes: Changes, suspects: Sequence[Suspect], rollup_harm: str
+    explanation: Explanation, changes: Changes, suspects: Sequence[Suspect], rollup_harm: str, doubt: str
 ) -> list[SummaryLine]:
-    """Return the effect with its start, the place, the reason, and the trigger."""
+    """Return the effect with its start, the place, the reason, and the trigger. doubt: a figure that is worse."""
     causes, harms = explanation.causes, changes.harms
-    parts: dict[LineType, list[str]] = {"effect": [_NO_CHANGE if explanation.verdict == "no_change" else _NO_HARM]}
+    no_harm = f"{doubt}{_MAY_BE_CHANCE}" if doubt else _NO_HARM
+    parts: dict[LineType, list[str]] = {"effect": [_NO_CHANGE if explanation.verdict == "no_change" else no_harm]}
     if causes and not (harms or not changes.latency or any(own.is_harm for own in suspects[0].findings)):
-        parts["effect"] = [_add_onset(explanation, rollup_harm) if rollup_harm else _NO_HARM]
+        parts["effect"] = [_add_onset(explanation, rollup_harm) if rollup_harm else no_harm]
         parts["place"] = [f"The greatest change: {causes[0].text}"]
     elif causes:
         related = list(select_related(changes.forest, harms, suspects[0].findings[0]))
@@ -229,7 +234,9 @@ def describe_lack(question: Question, traces_before: int, traces_after: int) -> 
     if question.operation is not None:
         selection = f"{shown(question.operation)} in {selection}"
     subject = f"traces of {selection}" if selection else "traces"
+    needed = count_needed_traces(question.percentile)
+    measure = f" their p{question.percentile:g}, which needs {needed:,}" if needed > MIN_TRACES else ""
     return (
-        f"There are too few {subject} to compare: "
+        f"There are too few {subject} to compare{measure}: "
         f"{traces_before} in the baseline and {traces_after} in the window. Choose longer or other ranges."
     )

@@ -11,7 +11,7 @@ from spanhouse_query.explain.answer import Evidence
 from spanhouse_query.explain.failures import Rise, find_rises
 from spanhouse_query.explain.finding import Finding, filter_of, format_share, shown
 from spanhouse_query.explain.forest import Forest
-from spanhouse_query.explain.statistics import LIKELY_Z
+from spanhouse_query.traces.statistics import LIKELY_Z
 
 _MAX_SPREAD = 0.3
 # Retries add load, so the callee may be somewhat slower.

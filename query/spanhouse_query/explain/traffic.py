@@ -11,8 +11,8 @@ from spanhouse_runtime.units import SECOND_NS
 from spanhouse_query.explain.answer import Trigger
 from spanhouse_query.explain.finding import filter_of, format_number, name_request, shown
 from spanhouse_query.explain.forest import Forest
-from spanhouse_query.explain.statistics import LIKELY_Z
 from spanhouse_query.traces.sample_plan import Plan
+from spanhouse_query.traces.statistics import LIKELY_Z
 
 _MIN_PAUSE = 10 * SECOND_NS
 _MIN_FACTOR = 1.5

@@ -14,11 +14,11 @@ from spanhouse_query.explain.finding import filter_of, format_share, is_among, m
 from spanhouse_query.explain.forest import Forest
 from spanhouse_query.explain.ranking import Suspect
 from spanhouse_query.explain.span_choice import choose_spans, select_traces
-from spanhouse_query.explain.statistics import LIKELY_Z, share_z
 from spanhouse_query.explain.trace_comparison import Changes
 from spanhouse_query.filters.formatting import format_name
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.traces.sample_plan import Plan
+from spanhouse_query.traces.statistics import LIKELY_Z, share_z
 
 _MIN_LEAD = 0.2
 _MIN_FACTOR = 4

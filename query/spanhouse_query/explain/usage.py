@@ -8,10 +8,10 @@ from spanhouse_runtime.units import HOUR_NS, SECOND_NS
 from spanhouse_query.explain.answer import Evidence
 from spanhouse_query.explain.finding import Finding, describe_change, format_share, is_among, shown
 from spanhouse_query.explain.question import Question
-from spanhouse_query.explain.statistics import LIKELY_Z
 from spanhouse_query.metrics.identity.services import series_table, service_label
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import TimeRange
+from spanhouse_query.traces.statistics import LIKELY_Z
 
 _RESOURCES = {"k8s.pod.cpu_limit_utilization": "CPU", "k8s.pod.memory_limit_utilization": "memory"}
 _MIN_USAGE = 0.5

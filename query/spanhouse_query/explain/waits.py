@@ -25,7 +25,7 @@ from spanhouse_query.explain.growth import (
     separate_spans,
     usual_durations,
 )
-from spanhouse_query.explain.statistics import Members
+from spanhouse_query.traces.statistics import Members
 
 _MIN_OVERLAP = 0.15
 _SEQUENTIAL = 0.05

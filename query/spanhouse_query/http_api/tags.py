@@ -9,7 +9,7 @@ _PATTERNS = {
     "Databases and queues": "/api/v1/(databases|statements|queues)",
     "Latency": "/api/v1/latency",
     "Logs": "/api/v1/(logs|traces/[^/]+/logs)",
-    "Traces": "/api/v1/(traces|trace-file|important-traces|select|attributes)",
+    "Traces": "/api/v1/(traces|trace-file|important-traces|select|attributes|diff|repeated-steps)",
     "Errors": "/api/v1/errors",
     "Metrics": "/api/v1/metrics",
     "Analysis": "/api/v1/(analyze|explain|insights/overview|weekly-report)",

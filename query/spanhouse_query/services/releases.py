@@ -110,7 +110,7 @@ class VersionRun:
 
 async def releases(context: RequestContext, parameters: ReleasesParameters) -> ReleasesAnswer:
     time_range = parameters.range
-    runs = await _read_runs(context.reader, time_range.start, parameters.services)
+    runs = await read_runs(context.reader, time_range.start, parameters.services)
     runs = [run for run in runs if context.reader.environment in (None, run.environment)]
     versions: dict[str, list[str]] = {}
     for service, version in sorted({(run.service, run.version) for run in runs if run.end >= time_range.start}):
@@ -138,7 +138,7 @@ async def read_releases(
     reader: Reader, since: int, services: Iterable[str] = (), *, by_arrival: bool = False
 ) -> list[VersionRun]:
     """Return the runs that began with a release since a time, the latest first. by_arrival: read no spans."""
-    runs = await _read_runs(reader, since, services)
+    runs = await read_runs(reader, since, services)
     if not by_arrival and since < reader.now:
         await _correct_starts(reader, runs, TimeRange(max(0, since), reader.now))
     return sorted((run for _, run in _version_changes(runs) if run.start >= since), key=lambda run: -run.start)
@@ -146,11 +146,11 @@ async def read_releases(
 
 async def has_versions(reader: Reader, time_range: TimeRange) -> bool:
     """Return whether any service reported its version in a time range."""
-    runs = await _read_runs(reader, time_range.start, ())
+    runs = await read_runs(reader, time_range.start, ())
     return any(run.start < time_range.end and run.end >= time_range.start for run in runs)
 
 
-async def _read_runs(reader: Reader, since: int, services: Iterable[str]) -> list[VersionRun]:
+async def read_runs(reader: Reader, since: int, services: Iterable[str]) -> list[VersionRun]:
     """Return the runs that were active since a time, and all runs of the services that may have a release since."""
     active_since = max(0, since - _MAX_PAUSE) // MILLISECOND_NS
     recent = _merge_runs(await reader.rows(SENDERS_SQL, services=sorted(services), since=active_since))

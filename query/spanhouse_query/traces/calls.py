@@ -1,7 +1,7 @@
 """The status code, peer, statement and path of the spans of a trace, which tell calls with the same name apart."""
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from functools import cache
 from typing import NamedTuple
 
@@ -14,6 +14,7 @@ from spanhouse_storage.semantics.conventions import (
     RPC_STATUS,
     SERVER_ADDRESS,
     SERVER_PORT,
+    SERVER_SERVICE,
     URL,
     URL_PATH,
     first_value,
@@ -35,6 +36,15 @@ _KEYS = (*_PROTOCOLS, *SERVER_ADDRESS, *SERVER_PORT, *URL, *URL_PATH, *CALL_KEYS
 _MAX_VALUE_LENGTH = 256
 # Python normalizes a statement far more slowly than ClickHouse, which in turn needs long to plan the query.
 _MAX_SPANS_IN_PYTHON = 100
+CALL_ATTRIBUTES = frozenset((*_KEYS, *TEXT_KEYS, *SERVER_SERVICE))
+"""The attributes that `find_call` needs."""
+CALL_COLUMNS_SQL = f"""{SYSTEM_SQL} AS system,
+    toValidUTF8(substringUTF8({first_attribute(TEXT_KEYS)}, 1, {MAX_LENGTH})) AS text,
+    arrayMap(
+        key -> (key::String, substringUTF8(attributes[key], 1, {_MAX_VALUE_LENGTH})),
+        arrayFilter(key -> key IN {_KEYS}, mapKeys(attributes))
+    ) AS pairs"""
+"""The arguments of `normalize_sql`, and the attributes that `describe_call` needs."""
 _URL = re.compile(r"[\w+.-]+://(?:[^/?#]*@)?(?P<host>[^/?#]*)(?P<path>[^?#]*)")
 
 
@@ -62,13 +72,7 @@ def calls_sql(where: str, bind: Bindings) -> str:
 SELECT groupArray(lower(hex(span_id))), kind, peer, pairs, {normalize_sql("text", "system", bind)} AS statement
 FROM
 (
-    SELECT
-        span_id, kind, peer, {SYSTEM_SQL} AS system,
-        toValidUTF8(substringUTF8({first_attribute(TEXT_KEYS)}, 1, {MAX_LENGTH})) AS text,
-        arrayMap(
-            key -> (key::String, substringUTF8(attributes[key], 1, {_MAX_VALUE_LENGTH})),
-            arrayFilter(key -> key IN {_KEYS}, mapKeys(attributes))
-        ) AS pairs
+    SELECT span_id, kind, peer, {CALL_COLUMNS_SQL}
     FROM spans_v2
     WHERE {where}
     ORDER BY {START_NS}
@@ -92,22 +96,25 @@ async def read_calls(context: RequestContext, extent: TraceExtent) -> Calls:
 def _parse_calls(lines: Iterable[bytes]) -> Calls:
     calls: dict[str, Call] = {}
     for span_ids, kind, peer, pairs, statement in map(orjson.loads, lines):
-        calls |= dict.fromkeys(span_ids, _describe(kind, peer, dict(pairs), statement))
+        calls |= dict.fromkeys(span_ids, describe_call(kind, peer, dict(pairs), statement))
     return calls
 
 
 def calls_of(spans: Iterable[StoredSpan]) -> Calls:
     """Return the same as `read_calls` for complete spans."""
-    calls, normalize_once = {}, cache(normalize)
-    for span in spans:
-        attributes = dict(span.attributes.pairs)
-        statement = normalize_once(first_value(attributes, TEXT_KEYS)[:MAX_LENGTH], find_system(attributes))
-        values = {key: value[:_MAX_VALUE_LENGTH] for key, value in attributes.items()}
-        calls[span.span_id] = _describe(KINDS[span.kind], span.peer, values, statement)
-    return calls
+    normalize_once = cache(normalize)
+    return {
+        span.span_id: find_call(KINDS[span.kind], span.peer, dict(span.attributes.pairs), normalize_once)
+        for span in spans
+    }
 
 
-def _describe(kind: str, peer: str, attributes: Mapping[str, str], statement: str) -> Call:
+def find_call(kind: str, peer: str, attributes: Mapping[str, str], normalizer: Callable[[str, str], str]) -> Call:
+    statement = normalizer(first_value(attributes, TEXT_KEYS)[:MAX_LENGTH], find_system(attributes))
+    return describe_call(kind, peer, {key: value[:_MAX_VALUE_LENGTH] for key, value in attributes.items()}, statement)
+
+
+def describe_call(kind: str, peer: str, attributes: Mapping[str, str], statement: str) -> Call:
     # The query of a document store need not name its collection.
     if find_system(attributes) in DOCUMENTS.systems:
         statement = f"{first_value(attributes, DB_COLLECTION)} {statement}".strip()

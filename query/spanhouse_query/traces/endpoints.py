@@ -12,6 +12,8 @@ from spanhouse_query.traces.analysis.slow_code import slow_code
 from spanhouse_query.traces.analysis.trace_analysis import trace_analysis
 from spanhouse_query.traces.attributes import attribute_values, span_attributes
 from spanhouse_query.traces.call_targets import call_targets
+from spanhouse_query.traces.diff.endpoint import diff
+from spanhouse_query.traces.diff.repeated import repeated_steps
 from spanhouse_query.traces.linking_spans import linking_spans
 from spanhouse_query.traces.search import search
 from spanhouse_query.traces.trace import MEDIA_TYPES, RESPONSE_HEADERS, trace
@@ -44,6 +46,13 @@ ENDPOINTS = [
         error_statuses=(404,),
         has_environments=False,
     ),
+    _read(
+        "GET /diff",
+        diff,
+        "The steps that requests run more or less often in one version, range, filter or trace than in another",
+        error_statuses=(404,),
+    ),
+    _read("GET /repeated-steps", repeated_steps, "Statements and calls that requests repeat, the costliest first"),
     _read(
         "GET /traces/{trace_id}/analysis",
         trace_analysis,

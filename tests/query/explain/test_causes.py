@@ -121,9 +121,8 @@ def test_repeated_statement_belongs_to_the_service_that_repeats_it(explain):
     answer = explain(Shop(queries=12))
 
     cause = likely_cause(answer)
-    assert cause["text"].startswith(
-        "GET /products in catalog calls SELECT products at postgresql 12 times instead of 1,"
-    )
+    assert cause["text"].startswith("GET /products in catalog makes 12 calls instead of 1,")
+    assert f'"{OTHER_STATEMENT}" 6' in cause["text"]
     assert answer["latency"]["calls_ns"] == about(55)
 
 

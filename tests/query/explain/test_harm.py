@@ -207,7 +207,7 @@ def test_error_that_a_caller_logs_follows_the_call_to_the_released_service(servi
     check(compare(write, released="stock"), "stock", '…GET /page in web logs the error "name is null" in 100 % ….')
 
 
-@pytest.mark.parametrize(("slow_requests", "verdict"), [(1, "no_change"), (3, "likely")])
+@pytest.mark.parametrize(("slow_requests", "verdict"), [(1, "unclear"), (3, "likely")])
 def test_few_requests_far_beyond_the_earlier_maximum_are_harm(compare, slow_requests, verdict):
     def write(trace):
         end = trace.time(20) + 8000 * (trace.is_window and trace.number < slow_requests)

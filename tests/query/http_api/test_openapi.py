@@ -53,6 +53,7 @@ ACCESS_PREFIXES = (
 # Required parameters.
 REQUIRED = {
     "/api/v1/traces/compare": {"trace": TRACE.hex(), "base": TRACE.hex()},
+    "/api/v1/diff": {"max_steps": "50", "max_repeats": "10"},
     "/api/v1/select/compare": {"q": "status = error"},
     "/api/v1/traces/{trace_id}/linking-spans": {"span": "01" * 8},
     "/api/v1/explain": {"service": "web"},
@@ -129,6 +130,7 @@ def check_parameters_are_accepted(service, document, path):
         and parameter["name"] not in ("cursor", "q", "from", "to", "group_by", "base_from", "base_to", "span")
         and parameter["name"] not in ("baseline_from", "baseline_to", "traces", "release", "reason", "onset")
         and (path, parameter["name"]) != ("/api/v1/logs/patterns", "compare")
+        and not (path == "/api/v1/diff" and parameter["name"].endswith("trace"))  # these exclude the others
         and parameter["name"] != "tenant"  # it has to agree with the header
     }
     choices = {

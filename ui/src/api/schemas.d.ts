@@ -486,6 +486,10 @@ export type CallGroup = {
     peer: string;
     /** The statement without its values, or an empty text. */
     statement: string;
+    /** The target of the step: the peer, without what differs between two runs. */
+    target: string;
+    /** The text of the step: the statement, the route or the name, without values. */
+    step: string;
     /** Such as `HTTP 429` or `gRPC 14`, or an empty text. */
     status_code: string;
     /** The path of the called URL without its query, or an empty text. */
@@ -830,6 +834,13 @@ export type ComparedRelease = {
     other_versions: number;
 };
 
+export type ComparedSide = {
+    requests: number;
+    calls: number;
+    /** Whether there are more requests than these. */
+    is_sample: boolean;
+};
+
 export type ComparedTraces = {
     /** Traces with a matching span: all, or about 2,000. */
     selected_looked_at: number;
@@ -847,6 +858,8 @@ export type Comparison = {
     base_duration_ns: number;
     /** The 500 greatest differences in time, sorted. */
     differences: PathDifference[];
+    /** The requests whose steps differ, as in /diff; at most 500. */
+    changes: RequestChange[];
     meta: Meta;
 };
 
@@ -1519,7 +1532,7 @@ export type EventAnswer = {
 };
 
 export type Evidence = {
-    /** self: an operation takes longer, without its children. gap: calls spend more time between two services, or messages in a queue. peer: calls to a database or another peer without spans take longer. calls: an operation repeats a step more often. errors: more failures begin here. path: an operation leaves out steps or takes new ones. usage: a pod nears its limit of CPU or memory. logs: an operation logs a pattern more often, or no longer logs a usual one. status: a service rejects more requests, as with 401. timeout: a caller gives up sooner than before. pool: a service waits for connections. workers: a slow node occupies the workers of its caller. loop: an event loop is blocked. overlap: fewer calls run in parallel. clients: a slow peer has other work. load: one instance gets more of the calls. restarts: processes started. metric, attribute: a metric or a numeric attribute changed. duration: an operation is faster. */
+    /** self: an operation takes longer, without its children. gap: calls spend more time between two services, or messages in a queue. peer: calls to a database or another peer without spans take longer. calls: an operation runs steps more often. errors: more failures begin here. path: an operation leaves out steps or takes new ones. usage: a pod nears its limit of CPU or memory. logs: an operation logs a pattern more often, or no longer logs a usual one. status: a service rejects more requests, as with 401. timeout: a caller gives up sooner than before. pool: a service waits for connections. workers: a slow node occupies the workers of its caller. loop: an event loop is blocked. overlap: fewer calls run in parallel. clients: a slow peer has other work. load: one instance gets more of the calls. restarts: processes started. metric, attribute: a metric or a numeric attribute changed. duration: an operation is faster. */
     type: "self" | "gap" | "peer" | "calls" | "errors" | "path" | "usage" | "logs" | "status" | "timeout" | "pool" | "workers" | "loop" | "overlap" | "clients" | "load" | "restarts" | "metric" | "attribute" | "duration";
     /** The change in one sentence. */
     text: string;
@@ -3397,7 +3410,7 @@ export type PasswordBody = {
 };
 
 export type PathDifference = {
-    /** Service and operation of each span from the root to these. */
+    /** Service and name of each span from the root to these; of a call, its step. */
     path: string[];
     /** The totals of the examined trace. */
     trace: PathTotals;
@@ -3833,6 +3846,10 @@ export type RepeatedCalls = {
     peer: string;
     /** The statement without its values, or an empty text. */
     statement: string;
+    /** The target of the step: the peer, without what differs between two runs. */
+    target: string;
+    /** The text of the step: the statement, the route or the name, without values. */
+    step: string;
     /** The span that made the calls. */
     parent: SpanName;
     /** Name of the service. */
@@ -3845,6 +3862,38 @@ export type RepeatedCalls = {
     duration_ns: number;
     /** true: one after the other (N+1 queries). false: at the same time (fan-out). */
     in_turn: boolean;
+};
+
+export type RepeatedStep = {
+    service: string;
+    /** The name of the requests. */
+    request: string;
+    /** The database, host or queue, or an empty text. */
+    target: string;
+    /** The statement, route or name, without values. */
+    text: string;
+    /** Mean number of calls in a request that repeats it. */
+    calls: number;
+    /** Share of the requests that repeat it. */
+    share: number;
+    /** Time of these calls in the whole range; an estimate if it is a sample. */
+    total_ns: number;
+    /** Id of the trace in which they take longest. */
+    example: string;
+    /** The first version that was seen to repeat it; null without versions. */
+    version: string | null;
+    /** The version before that, if it did not repeat the step. Null if the loop may be older. */
+    previous_version: string | null;
+};
+
+export type RepeatedSteps = {
+    /** Sorted by their total time. */
+    steps: RepeatedStep[];
+    /** Number of examined requests. */
+    requests: number;
+    /** Whether the range has more requests. */
+    is_sample: boolean;
+    meta: ListMeta;
 };
 
 export type ReplayAnswer = {
@@ -3919,6 +3968,39 @@ export type ReportSection = {
     total: number;
 };
 
+export type RequestChange = {
+    /** Name of the service. */
+    service: string;
+    /** The name of the requests. */
+    request: string;
+    /** more: some run more steps. less: some run fewer, and none more. same: neither. new, removed: only one side has such requests. */
+    type: "more" | "less" | "same" | "new" | "removed";
+    /** The change in a few words. */
+    text: string;
+    /** Examined requests of the baseline. */
+    requests_before: number;
+    /** Examined requests of the second side. */
+    requests_after: number;
+    /** Requests that show the change. */
+    affected: number;
+    /** Calls in a request of the baseline. */
+    steps_before: number;
+    /** Calls in an affected request. */
+    steps_after: number;
+    /** Attributes that the affected requests have, and the others lack. */
+    common: {
+        [key: string]: string;
+    };
+    /** Added calls first, and then by their added time. */
+    steps: StepChange[];
+    /** Why these requests fail the gate; empty if they pass. */
+    violations: string[];
+    /** Id of a trace with an affected request. */
+    example: string | null;
+    /** Id of a trace of the baseline. */
+    baseline_example: string | null;
+};
+
 export type ResponseExpectations = {
     status: number | string | (number | string)[];
     headers: string[];
@@ -3933,6 +4015,10 @@ export type RetriedCall = {
     peer: string;
     /** The statement without its values, or an empty text. */
     statement: string;
+    /** The target of the step: the peer, without what differs between two runs. */
+    target: string;
+    /** The text of the step: the statement, the route or the name, without values. */
+    step: string;
     /** Name of the service. */
     service: string;
     /** Name of the span. */
@@ -4733,6 +4819,29 @@ export type Step = {
     };
 };
 
+export type StepChange = {
+    /** added, more, less, removed: how often it runs. changed: it was rewritten, and runs equally often. moved: other requests run it instead. slower: each call takes longer. failing: it newly fails. */
+    type: "added" | "more" | "less" | "removed" | "changed" | "moved" | "slower" | "failing";
+    /** The database, host or queue, or an empty text. */
+    target: string;
+    /** The statement, route or name, without values. */
+    text: string;
+    /** For changed: the earlier text. */
+    previous: string | null;
+    /** The change in a few words. */
+    note: string;
+    /** Calls in a request of the baseline. */
+    before: number;
+    /** Calls in an affected request. */
+    after: number;
+    /** Requests that show the change. */
+    affected: number;
+    /** Additional time of its calls in such a request; negative if less. */
+    added_ns: number;
+    /** Whether it matches a pattern of `allow`. */
+    is_allowed: boolean;
+};
+
 export type StoreStatus = {
     /** Version of ClickHouse. */
     engine: string;
@@ -4811,6 +4920,20 @@ export type StoredDefinition = {
     client_certificate: string;
     client_key: string;
     steps: Step[];
+};
+
+export type StoredDiff = {
+    /** failed: a request has a violation. no_data: the sides have no name of a request in common. */
+    verdict: "passed" | "failed" | "no_data";
+    /** The result in a few sentences. */
+    summary: string;
+    /** Those with violations first, and then those with more steps. */
+    changes: RequestChange[];
+    /** Names of requests that both sides have. */
+    compared: number;
+    before: ComparedSide;
+    after: ComparedSide;
+    meta: Meta;
 };
 
 export type StoredReceiverBody = {

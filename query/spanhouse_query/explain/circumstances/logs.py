@@ -7,12 +7,12 @@ from spanhouse_query.errors.reasons import read_logged_reason
 from spanhouse_query.explain.answer import Evidence
 from spanhouse_query.explain.finding import add_detail, format_number, format_times, quoted, shown
 from spanhouse_query.explain.log_sample import Message
-from spanhouse_query.explain.statistics import MIN_Z, count_z
 from spanhouse_query.logs.records import severity_name
 from spanhouse_query.logs.shapes import read_shapes
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import TimeRange
 from spanhouse_query.traces.sample_plan import period_sql
+from spanhouse_query.traces.statistics import MIN_Z, count_z
 
 _MIN_FACTOR = 4
 

@@ -11,10 +11,10 @@ from spanhouse_query.explain.finding import MIN_FACTOR, Finding, format_number, 
 from spanhouse_query.explain.forest import Forest
 from spanhouse_query.explain.senders import Senders
 from spanhouse_query.explain.span_choice import choose_spans, select_traces
-from spanhouse_query.explain.statistics import LIKELY_Z, share_z
 from spanhouse_query.filters.formatting import format_name
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.traces.sample_plan import Plan
+from spanhouse_query.traces.statistics import LIKELY_Z, share_z
 
 _TRACES = 30
 # These numbers are no amounts, or repeat the duration.

@@ -29,6 +29,7 @@ from spanhouse_query.mcp.text import (
 from spanhouse_query.mcp.tools.explain import MAX_SUMMARY_LENGTH
 from spanhouse_query.mcp.tools.names import correct_service
 from spanhouse_query.mcp.tools.searches import error_row
+from spanhouse_query.traces.normalization import omit_columns
 
 _USUAL_ERRORS = "usual errors"
 _HARMLESS_MARKS = frozenset({"new", _USUAL_ERRORS})
@@ -106,7 +107,7 @@ async def get_service(source: Source, arguments: ServiceArguments) -> Report:
 
 
 async def _add_service_sections(report: Report, source: Source, arguments: ServiceArguments) -> None:
-    """Add the operations of a service, its versions, and the faults of its instrumentation."""
+    """Add the operations of a service, its versions and steps, and the faults of its instrumentation."""
     name, bounds = arguments.service, arguments.bounds
     operations = (await source.get("operations", service=name, compare="true", **bounds))["operations"]
     # A shortened report keeps the first rows of each section, so healthy requests do not displace a failing call.
@@ -114,6 +115,13 @@ async def _add_service_sections(report: Report, source: Source, arguments: Servi
         report.add(title, (_requests_row(row, "operation") for row in operations if row["role"] == role))
     versions = await source.get("versions", service=name, limit=_MAX_VERSIONS, **bounds)
     report.add("Versions", (_requests_row(row, "version") for row in versions["versions"] if row["version"]))
+    if releases := (await source.get("releases", services=[name], **bounds))["releases"]:
+        sides = {"version": releases[-1]["version"], "baseline_version": releases[-1]["previous"]}
+        diff = await source.get("diff", service=name, **sides, **bounds)
+        title = f"Steps of {quote(sides['version'])}, compared with {quote(sides['baseline_version'])}"
+        report.add(title, (_step_row(change, step) for change in diff["changes"] for step in change["steps"]))
+    repeated = await source.get("repeated_steps", service=name, limit=_MAX_FINDINGS, **bounds)
+    report.add("Repeated steps", map(_repeated_row, repeated["steps"]), total=repeated["meta"]["total"])
     audit = await source.get("list_findings", service=name, limit=_MAX_FINDINGS, **bounds | {"environment": ""})
     report.add("Findings", map(_finding_row, audit["findings"]), total=audit["meta"]["total"])
 
@@ -161,6 +169,18 @@ def _incident_row(incident: Json) -> str:
 def _finding_row(row: Json) -> str:
     example = f" trace_id={row['example_trace']}" if row["example_trace"] else ""
     return f"{row['title']}: {quote(row['text'])} {row['remedy']}{example}"
+
+
+def _step_row(change: Json, step: Json) -> str:
+    counts = f"{step['before']:g} to {step['after']:g} calls in {step['affected']:,} requests"
+    text = f"{quote(change['request'])} {quote(omit_columns(step['text']))}: {step['note']}, {counts}"
+    return f"{text}, {duration(step['added_ns'])} trace_id={change['example']}"
+
+
+def _repeated_row(row: Json) -> str:
+    since = f", since {quote(row['version'])}" if row["previous_version"] else ""
+    calls = f"{row['calls']:g} times in {percent(row['share'])} of {quote(row['request'])}"
+    return f"{quote(omit_columns(row['text']))} {calls}, {duration(row['total_ns'])}{since} trace_id={row['example']}"
 
 
 def _release_row(row: Json) -> str:

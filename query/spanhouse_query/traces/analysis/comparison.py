@@ -1,7 +1,8 @@
 """Endpoint that compares a trace with another one, or with recent traces of the same operation."""
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from itertools import accumulate
 from statistics import median
 
@@ -20,6 +21,10 @@ from spanhouse_query.store_access.reader import Meta, Reader
 from spanhouse_query.traces.analysis.clock_skew import correct_clocks
 from spanhouse_query.traces.analysis.critical_path import compute_self_times
 from spanhouse_query.traces.analysis.tree import Span, SpanTree, read_tree, read_trees
+from spanhouse_query.traces.diff.answer import RequestChange
+from spanhouse_query.traces.diff.comparison import compare
+from spanhouse_query.traces.diff.requests import SpanRecord, collect_requests
+from spanhouse_query.traces.diff.stored import read_trace_records
 from spanhouse_query.traces.extent import MAX_SPANS, NO_TRACES, TraceExtent, locate_trace
 from spanhouse_query.traces.search import locate_recent_traces
 
@@ -57,7 +62,7 @@ class PathTotals(BaseModel):
 class PathDifference(BaseModel):
     """Difference between the spans with the same path in both traces."""
 
-    path: list[str] = Field(description="Service and operation of each span from the root to these.")
+    path: list[str] = Field(description="Service and name of each span from the root to these; of a call, its step.")
     trace: PathTotals = Field(description="The totals of the examined trace.")
     base: PathTotals = Field(description="Medians, if there are several base traces.")
     present: float = Field(description="Share of the base traces that have such spans.")
@@ -72,6 +77,7 @@ class Comparison(BaseModel):
     base_traces: int = Field(description="Number of base traces.")
     base_duration_ns: int = Field(description="Median duration of the base traces.")
     differences: list[PathDifference] = Field(description="The 500 greatest differences in time, sorted.")
+    changes: list[RequestChange] = Field(description="The requests whose steps differ, as in /diff; at most 500.")
     meta: Meta
 
 
@@ -86,19 +92,26 @@ async def trace_comparison(context: RequestContext, parameters: ComparisonParame
     # As many of the first base traces as MAX_SPANS allows, but at least one.
     totals = accumulate(extent.spans for extent in candidates)
     base_extents = candidates[: max(1, sum(total <= MAX_SPANS for total in totals))]
-    trees = await read_trees(context.reader, sum(base_extents, NO_TRACES))
+    base_extent = sum(base_extents, NO_TRACES)
+    trees = await read_trees(context.reader, base_extent)
     if not trees:
         raise not_found(f"there is no other trace of {_root(tree).operation} in the time range")
-    base_trees = await to_thread.run_sync(lambda: [correct_clocks(tree)[0] for tree in trees.values()])
+    records, base_records = [await read_trace_records(context, own) for own in (extent, base_extent)]
+    (tree,) = await to_thread.run_sync(_name_steps, {extent.trace_ids[0]: tree}, records)
+    corrected = await to_thread.run_sync(lambda: {key: correct_clocks(tree)[0] for key, tree in trees.items()})
+    base_trees = await to_thread.run_sync(_name_steps, corrected, base_records)
     differences = await to_thread.run_sync(_compare_trees, tree, base_trees)
+    before, after = [await to_thread.run_sync(collect_requests, own) for own in (base_records, records)]
+    changes = (await to_thread.run_sync(lambda: compare(before, after, is_live=False))).changes
     return Comparison(
         trace_id=extent.trace_ids[0],
         duration_ns=_duration(tree),
         base_traces=len(base_trees),
         base_duration_ns=round(median(map(_duration, base_trees))),
         differences=[_difference(*difference) for difference in differences[:_MAX_DIFFERENCES]],
+        changes=changes[:_MAX_DIFFERENCES],
         meta=await context.reader.meta(
-            truncated=len(differences) > _MAX_DIFFERENCES
+            truncated=max(len(differences), len(changes)) > _MAX_DIFFERENCES
             or len(base_extents) < len(candidates)
             or any(extent.spans > MAX_SPANS for extent in (extent, *base_extents))
         ),
@@ -122,6 +135,18 @@ async def _find_similar_traces(
         context.reader, parameters.range, is_other_root, service=root.service, operation=root.operation
     )
     return await locate_recent_traces(context.reader, parameters.range, where, _MAX_BASE_TRACES)
+
+
+def _name_steps(trees: Mapping[str, SpanTree], records: Sequence[SpanRecord]) -> list[SpanTree]:
+    """Return trees in which each call has its step as its operation."""
+    steps = {(record.trace_id, record.span_id): record.work.step for record in records if record.work.is_call}
+
+    def rename(trace_id: str, span: Span) -> Span:
+        if not (step := steps.get((trace_id, span.id))):
+            return span
+        return replace(span, operation=f"{step.text} at {step.target}" if step.target else step.text)
+
+    return [replace(tree, spans=[rename(key, span) for span in tree.spans]) for key, tree in trees.items()]
 
 
 def _root(tree: SpanTree) -> Span:

@@ -4,6 +4,7 @@ import { ERRORS_COLUMN, RATE_COLUMN, durationColumn } from "../../components/cal
 import { EmptyState } from "../../components/empty-state";
 import { Name, Names } from "../../components/name";
 import { QueryContent } from "../../components/query-content";
+import { RepeatedSteps } from "../../components/repeated-steps";
 import { SearchedTable } from "../../components/searched-table";
 import { StateLabel } from "../../components/state";
 import type { Column } from "../../components/table";
@@ -61,7 +62,12 @@ function DatabaseList() {
     <QueryContent query={query}>
       {({ databases }) =>
         databases.length > 0 ? (
-          <SearchedTable caption="Databases" columns={COLUMNS} rows={databases} relatedNames={callerNames} />
+          <div class="stack">
+            <div>
+              <SearchedTable caption="Databases" columns={COLUMNS} rows={databases} relatedNames={callerNames} />
+            </div>
+            <RepeatedSteps />
+          </div>
         ) : (
           <EmptyState icon="databases" title="No calls to databases in this time range">
             Databases appear when client spans have the attribute{" "}

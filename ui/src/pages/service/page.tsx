@@ -8,6 +8,7 @@ import { Icon } from "../../components/icon";
 import { LatestData } from "../../components/latest-data";
 import { lazy } from "../../components/lazy";
 import { QueryContent } from "../../components/query-content";
+import { RepeatedSteps } from "../../components/repeated-steps";
 import { Tabs } from "../../components/tabs";
 import { spanFilter } from "../../filter/conditions";
 import { PageMenuItems } from "../../shell/slots";
@@ -20,6 +21,7 @@ import { ServiceInstances } from "./instances/tab";
 import { OperationList, WorstOperations } from "./operations";
 import { useOperations } from "./operations-query";
 import { RegressionCard } from "./regression-card";
+import { ReleaseDiff } from "./release-diff";
 import { OperationCharts, ServiceCharts } from "./service-charts";
 import { ServiceComparison } from "./service-comparison";
 import { ServiceExceptions } from "./service-exceptions";
@@ -83,6 +85,7 @@ function Service({ service }: { service: string }) {
           <>
             {!isEmpty && <OperationCharts service={service} operations={list.isLoading ? undefined : list.data?.operations} marks={marks} />}
             {operations(OperationList)}
+            <RepeatedSteps service={service} />
           </>
         )}
         {view === "errors" && <ServiceExceptions service={service} />}
@@ -91,6 +94,7 @@ function Service({ service }: { service: string }) {
         {view === "releases" && (
           <>
             {marks.versions && <ServiceComparison service={service} marks={marks} prefersVersions />}
+            <ReleaseDiff releases={marks.ownReleases ?? []} />
             <ReleaseList releases={marks.ownReleases} />
           </>
         )}

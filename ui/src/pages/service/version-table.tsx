@@ -7,6 +7,7 @@ import { type Column, Table } from "../../components/table";
 import { ErrorRateLink, PercentileLink, TracesLink } from "../../components/traces-link";
 import { requestsOnly, spanFilter } from "../../filter/conditions";
 import { formatCount, formatTime } from "../../format";
+import { linkHere } from "../../state/location";
 import { VERSION, showVersions, shownVersions, versionName } from "./versions";
 
 /** Requests, errors and latency of each version of a service. Its checkboxes select the lines of the chart. */
@@ -27,6 +28,7 @@ const RELEASE_COLUMNS: readonly Column<Release>[] = [
   { title: "Version", cell: (release) => <bdi>{versionName(releaseName(release, false))}</bdi>, width: "auto" },
   { title: "Previous version", cell: ({ previous }) => <bdi>{versionName(previous)}</bdi>, width: "auto" },
   { title: "First span", cell: ({ t }) => formatTime(t), sortValue: ({ t }) => Number(t), width: 11 },
+  { title: "Changes", cell: ({ t }) => <a href={linkHere({ release: t })}>Show</a> },
 ];
 
 /** `releases`: the earliest first; undefined while they load. */

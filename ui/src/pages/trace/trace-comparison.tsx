@@ -1,7 +1,8 @@
 import { useQuery } from "../../api/query";
 import type { Comparison, PathDifference } from "../../api/schemas";
-import { formatCount, formatDuration, formatPercent } from "../../format";
+import { formatCount, formatDuration, formatPercent, shortenStatement } from "../../format";
 import { QueryContent } from "../../components/query-content";
+import { StepChanges } from "../../components/step-changes";
 import { type Column, Table } from "../../components/table";
 import { link, parameter, setParameters } from "../../state/location";
 import { range } from "../../state/range";
@@ -63,6 +64,7 @@ function Differences({ data, baseline }: { data: Comparison; baseline: string })
         took <strong>{formatDuration(data.base_duration_ns)}</strong>, {formatDuration(Math.abs(extraTime))}{" "}
         {extraTime < 0 ? "more" : "less"}. Self time excludes the time in child spans.
       </p>
+      <StepChanges changes={data.changes.filter(({ steps }) => steps.length > 0)} />
       <Table
         caption="Differences"
         columns={columns(maxDifference, baseline === "")}
@@ -84,7 +86,7 @@ function columns(maxDifference: number, isTypical: boolean): readonly Column<Pat
   return [
     {
       title: "Operation",
-      cell: ({ path }) => <bdi title={path.join(" → ")}>{path.at(-1)}</bdi>,
+      cell: ({ path }) => <bdi title={path.join(" → ")}>{shortenStatement(path.at(-1) ?? "")}</bdi>,
       sortValue: ({ path }) => path.join("\n"),
       width: "auto",
     },

@@ -1,0 +1,1 @@
+"""The comparison of two sets of traces by request and step (docs/reference/diff.md)."""
