@@ -19,6 +19,7 @@ DEFAULTS = {
     # One agent per machine should measure system.*. process.runtime.* are former names of process.*.
     "OTEL_PYTHON_SYSTEM_METRICS_EXCLUDED_METRICS": "system.*,process.runtime.*",
 }
+_OFFLINE = {"OTEL_TRACES_EXPORTER": "none", "OTEL_METRICS_EXPORTER": "none"}
 _OTLP_PROTOCOLS = {"otlp_proto_grpc": "grpc", "otlp_proto_http": "http/protobuf"}
 
 
@@ -39,7 +40,13 @@ def own_environment(environment: Mapping[str, str]) -> dict[str, str]:
         for name, value in environment.items()
         if value and not (has_endpoint and (EXPORTER_VARIABLE.fullmatch(name) or name.endswith("_CREDENTIAL_PROVIDER")))
     }
-    return DEFAULTS | _unify_otlp_names(common) | _unify_otlp_names(own)
+    # A test suite that writes a file has no server, unless it names one.
+    is_offline = common.get("SPANHOUSE_OTEL_SPANS_FILE") and not any(map(_is_endpoint, (*own, *common)))
+    return DEFAULTS | (_OFFLINE if is_offline else {}) | _unify_otlp_names(common) | _unify_otlp_names(own)
+
+
+def _is_endpoint(name: str) -> bool:
+    return name.startswith("OTEL_EXPORTER_OTLP_") and name.endswith("_ENDPOINT")
 
 
 def _unify_otlp_names(environment: Mapping[str, str]) -> dict[str, str]:

@@ -111,6 +111,9 @@ class Settings:
         "Maximum size of the spans on disk. Metrics and logs each get another quarter. The oldest are dropped first.",
     )
     spool_age: float = _option("1d", DURATION, "Maximum age of data on disk.")
+    spans_file: str = _option(
+        "", TEXT, "File to which all spans are appended as OTLP's JSON lines; `--spans-file` sets it."
+    )
     exit_timeout: float = _option(
         "2s", DURATION, "Maximum time that a program waits for its last telemetry when it exits."
     )

@@ -10,9 +10,11 @@ from datetime import timedelta
 from typing import Any
 
 from spanhouse_client.client import ApiError, Spanhouse
-from spanhouse_client.trace import Trace
+from spanhouse_client.trace import Trace, limits_counts
 
 WITHIN = 15.0
+QUIET = 6.0
+"""SDKs send their spans every five seconds."""
 _POLL_INTERVAL = 0.25
 
 
@@ -70,22 +72,33 @@ def expect_latency(
     return _poll(find_operation, within)
 
 
-def expect_trace(spanhouse: Spanhouse, trace_id: str, shape: str, *, within: float = WITHIN) -> Trace:
+def expect_trace(
+    spanhouse: Spanhouse, trace_id: str, shape: str, *, within: float = WITHIN, quiet: float = QUIET
+) -> Trace:
     """Wait until a trace contains the expected tree of spans, and return the trace.
 
     shape: expected spans as indented text, see `Trace.has_shape`. within: maximum number of seconds to wait.
+    quiet: if the shape limits a number of spans, the seconds after which the trace must still have it.
     """
 
     def find_trace() -> tuple[Trace | None, str]:
         try:
             trace = spanhouse.trace(trace_id)
+            groups = spanhouse.get(f"/api/v1/traces/{trace_id}/analysis", calls="true")["calls"]
         except ApiError as error:
             if error.status != 404:
                 raise
             return None, f"there is no trace {trace_id}"
+        steps = {span_id: group["step"] for group in groups for span_id in group["spans"]}
+        for span in trace.spans:
+            span.step = steps.get(span.id, "")
         return (trace if trace.has_shape(shape) else None), f"the trace has another shape:\n{trace.shape}"
 
-    return _poll(find_trace, within)
+    trace = _poll(find_trace, within)
+    if not limits_counts(shape):
+        return trace
+    time.sleep(quiet)  # the calls that exceed a limit may still be on their way
+    return _poll(find_trace, 0)
 
 
 def _poll[T](find: Callable[[], tuple[T | None, str]], seconds: float) -> T:

@@ -1,5 +1,6 @@
 """Traces as trees of spans, and comparison of a trace with an expected tree."""
 
+import re
 from bisect import bisect_left
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -8,11 +9,15 @@ from typing import Any, Self
 _KINDS = ("unspecified", "internal", "server", "client", "producer", "consumer")
 _STATUSES = ("unset", "ok", "error")
 _INDENT = "  "
+_COUNT = re.compile(r"(exactly|at most) (\d+) ?x (.*)")
 
 
 @dataclass(slots=True)
 class Span:
-    """A span with its child spans, sorted by start. start: nanoseconds since 1970."""
+    """A span with its child spans, sorted by start.
+
+    start: nanoseconds since 1970. step: the statement or route of a call, if `expect_trace` has read it.
+    """
 
     id: str
     service: str
@@ -22,6 +27,7 @@ class Span:
     start: int
     duration_ns: int
     children: list[Span] = field(default_factory=list)
+    step: str = ""
 
     @property
     def title(self) -> str:
@@ -73,7 +79,8 @@ class Trace:
 
         shape: a line `service: name` for each expected span, indented below its parent or another ancestor.
 
-        Spans of the trace that have no line are ignored. Each line must match a different span.
+        Spans of the trace that have no line are ignored. Each line must match a different span. `exactly 1 x` or
+        `at most 3 x` before a line also limits the number of such spans below the span of its parent line.
         """
         return _contains(list(_walk(self.roots)), _parse_shape(shape))
 
@@ -111,7 +118,18 @@ class _Line:
     """A line of an expected tree of spans, with the lines that are indented below it."""
 
     title: str
+    counts: range | None = None
     children: list[_Line] = field(default_factory=list)
+
+
+def limits_counts(shape: str) -> bool:
+    return any(line.counts for line in _parse_shape(shape))
+
+
+def _parse_line(text: str) -> _Line:
+    if match := _COUNT.fullmatch(text):
+        return _Line(match[3], range(int(match[2]) if match[1] == "exactly" else 0, int(match[2]) + 1))
+    return _Line(text)
 
 
 def _parse_shape(shape: str) -> list[_Line]:
@@ -122,7 +140,7 @@ def _parse_shape(shape: str) -> list[_Line]:
         depth = len(text) - len(text.lstrip())
         while ancestors[-1][0] >= depth:
             ancestors.pop()
-        line = _Line(_collapse_whitespace(text))
+        line = _parse_line(_collapse_whitespace(text))
         ancestors[-1][1].children.append(line)
         ancestors.append((depth, line))
         lines.append(line)
@@ -137,17 +155,26 @@ def _contains(spans: Sequence[tuple[int, Span]], lines: Sequence[_Line]) -> bool
     """
     indexes_by_title: dict[str, list[int]] = {}
     for index, (_, span) in enumerate(spans):
-        indexes_by_title.setdefault(span.title, []).append(index)
+        for title in {span.title, _collapse_whitespace(f"{span.service}: {span.step or span.name}")}:
+            indexes_by_title.setdefault(title, []).append(index)
     ends = _subtree_ends([depth for depth, _ in spans])
     candidates: dict[int, list[int]] = {}  # indexes of spans, by the id of the line
+
+    def has_children(line: _Line, first: int, end: int) -> bool:
+        options = []
+        for child in line.children:
+            indexes = indexes_by_title.get(child.title, [])
+            count = bisect_left(indexes, end) - bisect_left(indexes, first)
+            if child.counts and count not in child.counts:
+                return False
+            if count or not child.counts:
+                options.append(candidates[id(child)])
+        return _can_assign_between(options, first, end)
+
     for line in reversed(lines[1:]):
-        children = [candidates[id(child)] for child in line.children]
-        candidates[id(line)] = [
-            index
-            for index in indexes_by_title.get(line.title, [])
-            if _can_assign_between(children, index + 1, ends[index])
-        ]
-    return _can_assign_between([candidates[id(child)] for child in lines[0].children], 0, len(spans))
+        indexes = indexes_by_title.get(line.title, [])
+        candidates[id(line)] = [index for index in indexes if has_children(line, index + 1, ends[index])]
+    return has_children(lines[0], 0, len(spans))
 
 
 def _subtree_ends(depths: Sequence[int]) -> list[int]:

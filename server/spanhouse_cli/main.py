@@ -15,6 +15,7 @@ from spanhouse_cli.commands.compliance import compliance
 from spanhouse_cli.commands.config import config
 from spanhouse_cli.commands.delete import delete
 from spanhouse_cli.commands.demo import demo
+from spanhouse_cli.commands.diff import diff
 from spanhouse_cli.commands.explain import explain
 from spanhouse_cli.commands.keys import keys
 from spanhouse_cli.commands.logs import logs
@@ -36,7 +37,7 @@ from spanhouse_cli.errors import CommandError, InvalidConfiguration
 COMMANDS_BY_TASK = {
     "Get started": (up, demo, status, config),
     "Send data": (send_logs, agent),
-    "Investigate": (explain, analyze, logs, mcp),
+    "Investigate": (explain, diff, analyze, logs, mcp),
     "Monitor": (alerts, checks, nodes),
     "Manage access": (users, tokens, keys, audit, compliance),
     "Maintain data": (backup, restore, verify, delete, quarantine),

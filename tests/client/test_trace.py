@@ -91,6 +91,14 @@ def test_cyclic_parents_are_cut():
         ("cart: GET /cart\n  web: GET", False),
         ("web: GET /\n  mail: send", False),
         ("", True),
+        ("web: GET /\n  exactly 2 x cart: SELECT", True),
+        ("web: GET /\n  exactly 1 x cart: SELECT", False),
+        ("web: GET /\n  exactly 3 x cart: SELECT", False),
+        ("at most 2 x cart: SELECT", True),
+        ("at most 1 x cart: SELECT", False),
+        ("web: GET /\n  at most 0 x mail: send", True),
+        ("web: GET /\n  exactly 0 x cart: SELECT", False),
+        ("exactly 1 x cart: GET /cart\n  web: GET", False),
     ],
 )
 def test_shape_may_omit_spans(shape, expected):

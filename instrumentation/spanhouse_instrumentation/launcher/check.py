@@ -116,7 +116,9 @@ def _describe_destinations(
         if name != OTLP:
             warning = "" if _passes_privacy_rules(signal, name, environment) else ", without the privacy rules"
             yield f"{title} go to the exporter {name}{warning}", True
-    if not names:
+    if signal == "traces" and settings.spans_file:
+        yield f"{title} go to the file {settings.spans_file}", True
+    elif not names:
         yield f"{title} are not sent (OTEL_{signal.upper()}_EXPORTER=none)", True
     if OTLP in names:
         is_own = signal == "traces" or uses_own_exporter(signal, OTLP, environment)

@@ -26,6 +26,7 @@ _EXAMPLES = """\
 examples:
   spanhouse-run python app.py
   spanhouse-run --logs python app.py
+  spanhouse-run --spans-file branch.otlp pytest
   spanhouse-run gunicorn --workers 4 shop.wsgi
   spanhouse-run uvicorn shop.main:app
   spanhouse-run celery -A shop worker
@@ -133,6 +134,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
     if options.find_jobs is not None:
         os.environ["SPANHOUSE_OTEL_FIND_JOBS"] = str(options.find_jobs).lower()
     try:
+        if spans_file := options.spans_file or os.environ.get("SPANHOUSE_OTEL_SPANS_FILE"):
+            os.environ["SPANHOUSE_OTEL_SPANS_FILE"] = _prepare_spans_file(Path(spans_file))
         if options.action:
             return _ACTIONS[options.action][0](command)
         if not command or command == ["-m"]:
@@ -148,6 +151,16 @@ def main(arguments: Sequence[str] | None = None) -> int:
         print(f"spanhouse-run: with {option}, Python runs the program without instrumentation", file=sys.stderr)
     sys.stdout.flush()
     return _execute(resolved_command)
+
+
+def _prepare_spans_file(path: Path) -> str:
+    """Create a file that only its owner can read, and return its path for processes in any directory."""
+    path.touch(0o600)
+    if path.is_file():
+        path.chmod(0o600)
+        if path.stat().st_size:
+            print(f"spanhouse-run: {path} has spans already; the new ones are appended", file=sys.stderr)
+    return str(path.absolute())
 
 
 def _escape_unprintable_characters() -> None:
@@ -184,6 +197,7 @@ def _create_parser() -> ArgumentParser:
     parser.add_argument("command", nargs=REMAINDER, help="the usual command of the program, or a script")
     parser.add_argument("-m", dest="module", nargs=REMAINDER, help="a module, as in python -m")
     parser.add_argument("--logs", action="store_true", help="also send the records of Python's logging")
+    parser.add_argument("--spans-file", metavar="FILE", help="append all spans to a file, for `spanhouse diff`")
     parser.add_argument("--profile", action="store_true", help="record which functions take the time of slow spans")
     parser.add_argument(
         "--find-jobs", action=BooleanOptionalAction, help="trace the functions that any library calls as jobs"

@@ -11,14 +11,16 @@ from opentelemetry.metrics import NoOpMeterProvider
 from opentelemetry.sdk.resources import Resource
 from opentelemetry.sdk.trace import SpanProcessor, TracerProvider
 from opentelemetry.sdk.trace.export import BatchSpanProcessor
+from opentelemetry.sdk.trace.sampling import ALWAYS_ON
 
 from spanhouse_instrumentation.clients.baggage import baggage_policy
+from spanhouse_instrumentation.coexistence.added_processor import censor_span
 from spanhouse_instrumentation.coexistence.censoring_exporter import CensoringSpanExporter
 from spanhouse_instrumentation.coexistence.exporters import watch_exporters
 from spanhouse_instrumentation.coexistence.traces import use_tracer_provider
 from spanhouse_instrumentation.concurrency.inherited_trace import is_inherited
 from spanhouse_instrumentation.conformance import UndecidedParentSampler
-from spanhouse_instrumentation.errors import suppress_errors
+from spanhouse_instrumentation.errors import suppress_errors, warn_once
 from spanhouse_instrumentation.export.destination import Destination, read_destinations
 from spanhouse_instrumentation.export.exporter import SpanhouseExporter
 from spanhouse_instrumentation.export.self_metrics import register_self_metrics
@@ -91,7 +93,9 @@ def _install_tracer_provider(
     settings: Settings, environment: Mapping[str, str], resource: Resource, censor: Censor
 ) -> Sequence[Flush]:
     id_generator = load_component("opentelemetry_id_generator", "OTEL_PYTHON_ID_GENERATOR", environment)
-    sampler = create_sampler(environment)
+    if settings.spans_file and (name := environment.get("OTEL_TRACES_SAMPLER")):
+        warn_once(f"OTEL_TRACES_SAMPLER={name} is ignored, because {settings.spans_file} gets all spans")
+    sampler = ALWAYS_ON if settings.spans_file else create_sampler(environment)
     provider = tracer_provider_factory(sampler, settings)(
         resource=resource,
         sampler=InternalCallSampler(UndecidedParentSampler(sampler or create_default_sampler())),
@@ -107,12 +111,21 @@ def _install_tracer_provider(
     ]
     call_sampler = LoneCallSampler(processors, is_inherited)
     finishers.append(call_sampler.release)
-    for processor in (call_sampler, OpenSpanProcessor()):
+    files = [_create_file_processor(settings.spans_file, censor)] if settings.spans_file else []
+    for processor in (call_sampler, *files, OpenSpanProcessor()):
         provider.add_span_processor(processor)
-    use_tracer_provider(provider, [call_sampler], censor)
+    use_tracer_provider(provider, [call_sampler, *files], censor)
     when_imported("freezegun.api", patch_freezegun)
     when_imported("_time_machine", watch_time_machine)
-    return [get_flush(processor) for processor in processors]
+    return [get_flush(processor) for processor in (*files, *processors)]
+
+
+def _create_file_processor(path: str, censor: Censor) -> SpanProcessor:
+    from spanhouse_instrumentation.export.span_file import SpanFileProcessor
+
+    processor = SpanFileProcessor(path, lambda span: censor_span(censor.current(), span))
+    finishers.append(processor.shutdown)  # these also run before `os._exit`
+    return processor
 
 
 def create_span_processor(settings: Settings, environment: Mapping[str, str], censor: Censor) -> SpanProcessor:
