@@ -15,6 +15,7 @@ from tests.support.kubernetes import Cluster, pod
 from tests.support.metrics import gauge, metrics_request, number
 from tests.support.spans import MILLISECOND, SECOND, SERVER, key_values, request, span
 from tests.support.stores import EmbeddedStores
+from tests.support.suites import basket, write_requests
 
 ALERTING_FILE = "baselines: [{name: usual_visitors, expr: visitors}]"
 
@@ -57,6 +58,8 @@ def send_shop(server, token):
         server,
         shop_metrics(now - 150 * MINUTE, now + _AHEAD, now - 3 * HOUR),
         _visitors(now // HOUR * HOUR - HOUR, now + _AHEAD),
+        _baskets("2.0", now - 50 * MINUTE, basket(6)),
+        _baskets("2.1", now - 45 * MINUTE, basket(6, is_slow=lambda number: number < 3)),
         _report_pod(now),
         *reports,
         _report_host("retired", now - HOUR),
@@ -79,6 +82,14 @@ def _orders(version, last, first):
     failed_order = spans.resource_spans[0].scope_spans[0].spans[0]
     failed_order.events[-1].attributes.extend(key_values(_EXCEPTION))
     return spans
+
+
+def _baskets(version, start, requests):
+    export = write_requests(requests, start=start, version=version)
+    attributes = export.resource_spans[0].resource.attributes
+    attributes[0].value.string_value = "basket"
+    attributes.extend(key_values({"deployment.environment.name": "production"}))
+    return export
 
 
 def _searches(now):
