@@ -66,9 +66,10 @@ async def test_age_does_not_seal_a_segment_while_others_wait(tmp_path):
     assert [segment.items for segment in await close_and_read(log)] == [1, 2]
 
 
-@pytest.mark.parametrize(("is_unread", "first_items"), [(False, 1), (True, 4)])
-async def test_segment_grows_while_no_query_waits_for_data(tmp_path, is_unread, first_items):
-    log = await open_log(tmp_path, is_unread=is_unread, segment_bytes=len(frame(request_body())))
+@pytest.mark.parametrize(("is_unread", "quota", "first_items"), [(False, 100, 1), (True, 100, 4), (True, 16, 2)])
+async def test_segment_grows_while_no_query_waits_and_the_quota_has_space(tmp_path, is_unread, quota, first_items):
+    size = len(frame(request_body()))
+    log = await open_log(tmp_path, is_unread=is_unread, segment_bytes=size, log_quota=quota * size)
     for _ in range(5):
         await write(log, frame(request_body()))
     assert (await close_and_read(log))[0].items == first_items

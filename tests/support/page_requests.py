@@ -77,7 +77,7 @@ def page_requests(
         "Errors": [_last_hour("errors", state="open", limit=200, causes="true")],
         "Explain": [_url("explain", onset="auto"), _last_hour("latency", to="now", percentiles=95)],
         "Insights": [_url("insights/overview", at="now")],
-        "Databases": [_last_hour("databases")],
+        "Databases": [_last_hour("databases"), _last_hour("repeated-steps")],
         "Database": [
             _last_hour(f"databases/{quote(database, safe='')}"),
             _last_hour("statements", database=database, compare="true"),

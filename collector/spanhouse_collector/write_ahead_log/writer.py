@@ -76,6 +76,8 @@ class SegmentWriter:
     ) -> None:
         self._directory = directory
         self._segment_bytes = config.segment_bytes
+        # The quota must have space for the next segments while one is inserted.
+        self._unread_bytes = min(max_grown_size(config.segment_bytes, _UNREAD_GROWTH), config.log_quota // 8)
         self._segment_age = segment_age
         self._is_exporter_busy = is_exporter_busy
         self._is_unread = is_unread
@@ -194,7 +196,8 @@ class SegmentWriter:
         if self._is_exporter_busy():
             return segment.size >= max_grown_size(self._segment_bytes)
         is_old = time.monotonic() >= self._due_time(segment)
-        return is_old or segment.size >= max_grown_size(self._segment_bytes, _UNREAD_GROWTH if self._is_unread() else 1)
+        may_grow = self._is_unread() and segment.size < self._unread_bytes
+        return is_old or (segment.size >= self._segment_bytes and not may_grow)
 
     def _sync(self) -> None:
         """Sync acknowledged requests to disk. Used if the option `log_sync` is "interval"."""

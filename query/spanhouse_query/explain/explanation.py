@@ -104,7 +104,8 @@ async def _explain_traces(
         return None
     before, after, changes = comparison
     explanation = _begin(question, await reader.meta(kept_from=kept_from))
-    explanation.summary = describe_lack(question, before.traces, after.traces)
+    smaller = min(before, after, key=lambda side: side.traces)
+    explanation.summary = describe_lack(question, before.traces, after.traces, is_sample=smaller.share < 1)
     explanation.baseline = _describe_range(baseline, before.traces, before.share)
     explanation.window = _describe_range(window, after.traces, after.share)
     if not changes:

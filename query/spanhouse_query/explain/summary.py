@@ -228,15 +228,18 @@ def summarize_rollups(explanation: Explanation) -> str:
     return f"The spans are deleted, so this compares the means of calls between services, of all operations. {result}"
 
 
-def describe_lack(question: Question, traces_before: int, traces_after: int) -> str:
-    """Return the summary for ranges that have too few traces."""
+def describe_lack(question: Question, traces_before: int, traces_after: int, *, is_sample: bool) -> str:
+    """Return the summary for ranges that have too few traces. is_sample: whether the smaller side has more."""
     selection = " or ".join(shown(service) for service in sorted(question.services)[:_MAX_NAMED_SERVICES])
     if question.operation is not None:
         selection = f"{shown(question.operation)} in {selection}"
     subject = f"traces of {selection}" if selection else "traces"
     needed = count_needed_traces(question.percentile)
     measure = f" their p{question.percentile:g}, which needs {needed:,}" if needed > MIN_TRACES else ""
+    advice = "Choose longer or other ranges"
+    if measure and is_sample:
+        advice = "This is the largest sample, so choose a lower percentile"
     return (
         f"There are too few {subject} to compare{measure}: "
-        f"{traces_before} in the baseline and {traces_after} in the window. Choose longer or other ranges."
+        f"{traces_before} in the baseline and {traces_after} in the window. {advice}."
     )

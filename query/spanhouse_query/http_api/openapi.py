@@ -46,7 +46,7 @@ _ERRORS = {
     413: "The body is too large.",
     414: "The URL is too long.",
     415: "The body is not JSON.",
-    422: "The query exceeded its limit of memory or rows.",
+    422: "The query exceeded a limit of its size, memory or rows.",
     429: "Too many wrong passwords came from this address.",
     503: "The store is unavailable.",
     504: "The query exceeded its time limit.",

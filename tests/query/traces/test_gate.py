@@ -52,6 +52,11 @@ def test_change_in_some_requests_is_named_with_what_they_share():
         pytest.param(stock(1) + stock(1, name="GET /b"), stock(0) + stock(3, name="GET /b"), id="more than has moved"),
         pytest.param([*stock(0), ("", [STOCK] * 30)], stock(4), id="while a test is deleted"),
         pytest.param(stock(0) + stock(30, name="GET /old"), stock(4), id="while a loop is deleted"),
+        pytest.param(
+            stock(1) + stock(21, 1, name="GET /b"),
+            stock(21) + stock(1, name="GET /b"),
+            id="while a large test is deleted",
+        ),
         pytest.param([("GET /a", [SITE])], [("GET /a", [WIDER_SITE] * 2)], id="rewritten and more often"),
     ],
 )

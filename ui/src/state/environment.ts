@@ -5,16 +5,7 @@ import { ENVIRONMENT } from "../conventions";
 import { parameter, pathSegments } from "./location";
 
 /** These pages are about settings, or about things that have no environment. */
-const WITHOUT_ENVIRONMENT = new Set([
-  "checks",
-  "report",
-  "start",
-  "receivers",
-  "privacy",
-  "access",
-  "links",
-  "status",
-]);
+const WITHOUT_ENVIRONMENT = new Set(["checks", "report", "start", "receivers", "privacy", "access", "links", "status"]);
 /** An item of these pages has its own environments. */
 const LISTS = new Set(["traces", "incidents", "slos", "network"]);
 

@@ -65,10 +65,10 @@ def measure_excess(before: Counts, after: Counts) -> float:
     pairs = min(before.size, after.size)
     beyond = sum(count - before.highest for count in after.descending if count > before.highest)
     growth = after.total - before.total * pairs / before.size
-    return max(0, _match(before, after), min(beyond, growth))
+    return max(0, match_requests(before, after), min(beyond, growth))
 
 
-def _match(before: Counts, after: Counts) -> int:
+def match_requests(before: Counts, after: Counts) -> int:
     """Return the calls of the cheapest later requests, minus those of as many of the costliest earlier ones."""
     pairs = min(before.size, after.size)
     return sum(after.descending[after.size - pairs :]) - sum(before.descending[:pairs])
@@ -122,7 +122,7 @@ def find_affected(before: Counts, after: Counts) -> tuple[list[int], float]:
     lost = {count: -shift for count, shift in shifts.items() if shift < 0}
     usual = sum(count * weight for count, weight in lost.items()) / sum(lost.values())
     # If only some requests beyond the earlier maximum show the change, other shifts come from added requests.
-    is_only_beyond = after.highest > before.highest and _match(before, after) <= 0
+    is_only_beyond = after.highest > before.highest and match_requests(before, after) <= 0
     limit = before.highest if is_only_beyond else min(lost)
     affected = {index: count for index, count in after.values.items() if count > limit and shifts[count] > 0}
     if fmean(affected.values()) > usual:

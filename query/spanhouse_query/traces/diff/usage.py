@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from itertools import takewhile
 
 from spanhouse_query.store_access.compute_budget import checked
-from spanhouse_query.traces.diff.counts import Counts, measure_excess, measure_live_excess
+from spanhouse_query.traces.diff.counts import Counts, match_requests, measure_excess, measure_live_excess
 from spanhouse_query.traces.diff.requests import Request, RequestSet
 from spanhouse_query.traces.steps import MIN_REPETITIONS, Step
 
@@ -112,10 +112,16 @@ def mark_moves(usages: Mapping[Name, Sequence[Usage]], before: RequestSet, after
     for pool, members in pools.items():
         rises = {usage: usage.rise for usage in members if usage.rise}
         falls = {usage: usage.fall for usage in members if not usage.rise}
-        gained, lost = sum(rises.values()), sum(falls.values())
+        gained, lost = sum(rises.values()), sum(map(_count_lost, falls))
         is_balanced = gained - lost + outside[pool] == 0
         _mark_smallest(rises, math.inf if is_balanced else lost + in_removed[pool])
         _mark_smallest(falls, math.inf if is_balanced else gained + in_new[pool])
+
+
+def _count_lost(usage: Usage) -> float:
+    """Return the calls that can have moved to other requests. A loop in a deleted test excuses nothing."""
+    in_remaining = max(0, match_requests(usage.after, usage.before))
+    return usage.fall if usage.fall - in_remaining < MIN_REPETITIONS else in_remaining
 
 
 def _mark_smallest(amounts: Mapping[Usage, float], moved: float) -> None:
