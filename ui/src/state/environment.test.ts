@@ -14,7 +14,7 @@ test.each([
   [["dashboards", "shop"], "staging"],
   [["traces"], "staging"],
   [["traces", "ab12"], ""],
-  [["rules"], ""],
+  [["checks"], ""],
 ])("the page %j shows the environment %j", (segments, expected) => {
   (pathSegments as Signal<string[]>).value = segments;
 
