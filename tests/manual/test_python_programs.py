@@ -3,6 +3,7 @@
 import json
 import shlex
 from importlib.metadata import version
+from pathlib import Path
 
 import pytest
 from packaging.requirements import Requirement
@@ -11,6 +12,7 @@ from spanhouse_client import Spanhouse, expect_trace
 from tests.demo.otlp_sink import otlp_sink
 from tests.manual.reader import Guide, wait_for_trace
 from tests.support.ports import free_port
+from tests.support.programs import require_program
 
 pytestmark = pytest.mark.slow
 
@@ -45,6 +47,19 @@ CHAT_PROGRAM = """
 import openai
 client = openai.OpenAI(base_url="https://model.example", api_key="none")
 client.chat.completions.create(model="small", messages=[{"role": "user", "content": "Will it rain?"}])
+"""
+SHOP_TEST = """
+import sqlite3, flask
+application = flask.Flask(__name__)
+@application.get("/basket")
+def basket():
+    cursor = sqlite3.connect(":memory:").cursor()
+    for sku in range(%d):
+        cursor.execute("WITH stock(sku) AS (VALUES (1)) SELECT sku FROM stock WHERE sku = ?", [sku])
+    return "full"
+def test_basket():
+    with application.test_client().get("/basket") as response:
+        assert response.text == "full"
 """
 
 
@@ -144,3 +159,21 @@ def test_call_of_a_model_has_its_messages(reader, server, website):
     trace = wait_for_trace(server, "chat")
     assert "Will it rain?" in trace
     assert "Take a coat." in trace
+
+
+def test_added_queries_fail_the_comparison_until_they_are_allowed(new_reader):
+    guide, reader = Guide("docs/guides/diff.md"), new_reader
+    reader.environment["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
+    reader.environment["PATH"] += f":{Path(require_program('git')).parent}"
+    commit = "git add test_shop.py; git -c user.name=test -c user.email=test@localdomain commit -m shop"
+    for statements, branch in ((1, "git init -b main"), (20, "git switch -c change")):
+        reader.save(SHOP_TEST % statements, "test_shop.py")
+        reader.run(f"{branch}; {commit}")
+    reader.run(guide.blocks[0])
+    (compare,) = guide.commands(1)
+
+    output = reader.run(f"{compare} || echo exit code $?")
+
+    assert output.startswith("shop  GET /basket  1 → 20 steps a request")
+    assert output.endswith("1 of 1 request does more work.\nexit code 1\n")
+    assert "which is allowed" in reader.run(f"{compare} --allow 'GET /basket: FROM stock'")

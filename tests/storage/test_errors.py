@@ -15,7 +15,7 @@ from spanhouse_storage import (
     StoreUnavailable,
     open_store,
 )
-from spanhouse_storage.errors import insert_error, open_error, query_error
+from spanhouse_storage.errors import ParametersTooLarge, insert_error, open_error, query_error
 
 from tests.clickhouse_front.process import running_front
 from tests.support.schema import copy_schema
@@ -73,7 +73,7 @@ def test_missing_privilege_is_permanent_and_names_the_option(code):
 
 @pytest.mark.parametrize("code", [167, 168])
 def test_statement_that_is_too_deep_or_too_long_is_a_query_that_is_too_large(code):
-    assert type(query_error(driver_error(code))) is QueryTooLarge
+    assert type(query_error(driver_error(code))) is ParametersTooLarge
 
 
 def test_memory_limit_of_the_server_is_retryable():
