@@ -112,7 +112,7 @@ class Settings:
     )
     spool_age: float = _option("1d", DURATION, "Maximum age of data on disk.")
     spans_file: str = _option(
-        "", TEXT, "File to which all spans are appended as OTLP's JSON lines; `--spans-file` sets it."
+        "", TEXT, "File to which all spans are appended as OTLP's JSON lines; `--spans-file` empties it first."
     )
     exit_timeout: float = _option(
         "2s", DURATION, "Maximum time that a program waits for its last telemetry when it exits."

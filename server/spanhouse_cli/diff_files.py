@@ -3,6 +3,7 @@
 Each file is read by its own process. The imports are lazy, so that both processes do them at the same time.
 """
 
+import filecmp
 import gc
 import re
 import sys
@@ -43,6 +44,8 @@ def _without_garbage_collection() -> Iterator[None]:
 def compare_files(before: Path, after: Path, service: str | None = None, **rules: Any) -> dict[str, Any]:
     """Return the answer of /api/v1/diff for two files. Raises CommandError."""
     try:
+        if before.stat().st_size and filecmp.cmp(before, after, shallow=False):
+            raise CommandError(f"{before} and {after} are the same recording, so nothing could differ")
         if min(before.stat().st_size, after.stat().st_size) < _MIN_BYTES_FOR_PROCESS:
             sides = [_read(before), _read(after)]
         else:

@@ -24,15 +24,15 @@ def format_text(answer: Json) -> str:
         table = format_table(rows) if (rows := list(_list_steps(change))) else ""
         notes = map(escape_control_characters, _list_notes(change))
         blocks.append("\n".join([title, *(indent(text, "  ") for text in (table, *notes) if text)]))
-    return "\n\n".join([*blocks, _summarize(answer)])
+    return "\n\n".join([*blocks, escape_control_characters(_summarize(answer))])
 
 
 def format_markdown(answer: Json) -> str:
-    blocks, changes = (
-        [f"### Spanhouse diff: {answer['verdict'].replace('_', ' ')}", _summarize(answer)],
-        _select_changes(answer),
-    )
-    size = 0
+    summary = _summarize(answer)
+    if answer["verdict"] == "no_data":  # it can name services
+        summary = _code(summary)
+    blocks = [f"### Spanhouse diff: {answer['verdict'].replace('_', ' ')}", summary]
+    changes, size = _select_changes(answer), 0
     for number, change in enumerate(changes):
         # The text ends with the attributes, which applications have sent.
         text, _, common = change["text"].partition(" (")
@@ -52,6 +52,8 @@ def format_markdown(answer: Json) -> str:
 
 def _select_changes(answer: Json) -> list[Json]:
     """Leave out the requests in which steps have only moved, because these differ in each run."""
+    if answer["verdict"] == "no_data":  # each request would be new or removed
+        return []
     return [change for change in answer["changes"] if change["violations"] or not _has_only_moves(change)]
 
 

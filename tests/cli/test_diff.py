@@ -60,6 +60,22 @@ def test_exit_code_is_2_if_nothing_is_compared(diff, before, after, options, mes
     assert message in result.output
 
 
+def test_one_recording_is_not_compared_with_itself(diff, tmp_path):
+    diff(basket(1), basket(1))
+    first, copy = tmp_path / "main.otlp", tmp_path / "copy.otlp"
+    first.copy(copy)
+    for second in (first, copy):
+        result = CliRunner().invoke(main, ["diff", str(first), str(second)])
+        assert (result.exit_code, "nothing could differ" in result.output) == (2, True)
+
+
+def test_lines_of_single_resources_are_read(diff, tmp_path):
+    diff(basket(12), SLOW)
+    first = tmp_path / "main.otlp"
+    first.write_text("\n".join(map(json.dumps, json.loads(first.read_text())["resourceSpans"])))
+    assert "3 → 24 steps" in CliRunner().invoke(main, ["diff", str(first), str(tmp_path / "branch.otlp")]).stdout
+
+
 def test_sent_text_stays_text(diff):
     name = "GET /`@team`\x1b[2J"
     sides = [(name, [])], [(name, ["SELECT a || `b` FROM <img>"])]

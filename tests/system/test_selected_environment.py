@@ -106,7 +106,6 @@ EXCEPTIONS = {
 # The shop has nothing that these routes would show differently for staging.
 WITHOUT_DATA = {
     *("/api/v1/services/{service}/call-targets", "/api/v1/services/{service}/pods", "/api/v1/select/stacks"),
-    "/api/v1/repeated-steps",
     *("/api/v1/metrics/promql", "/loki/api/v1/labels", "/loki/api/v1/label"),
 }
 # The first depend on the moment of a request, or on its work. A series has the same labels whatever is selected, so it
@@ -138,10 +137,10 @@ def send(server, client, environment, slowness, services):
             answer = span(f"GET /{environment}", parent=call, kind=SERVER, **times, attributes=attributes)
             for name in ("Timeout", environment) if fails else ():
                 answer.events.add(name="exception", attributes=key_values({"exception.type": name}))
-            query = span("SELECT", parent=answer, kind=CLIENT, **times, attributes=statement)
+            queries = [span("SELECT", parent=answer, kind=CLIENT, **times, attributes=statement) for _ in range(5)]
             message = span("send", parent=answer, kind=PRODUCER, **times, attributes=queue)
             spans["web"] += [page, call]
-            spans["cart"] += [answer, query, message]
+            spans["cart"] += [answer, *queries, message]
             for name in services:
                 spans[name].append(span("process", parent=message, kind=CONSUMER, **times, attributes=queue))
             records.append(record(f"sold in {environment}", at=start, span=answer, attributes=attributes))

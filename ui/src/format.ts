@@ -152,5 +152,5 @@ function digits(value: number): string {
 
 /** Leave out a long list of columns, because the rest of a statement says more. */
 export function shortenStatement(statement: string): string {
-  return statement.replace(/\b(SELECT) .{20,}? (FROM )/i, "$1 … $2");
+  return statement.replace(/\b(SELECT) (?!COUNT\().{20,}? (FROM )/i, "$1 … $2");
 }

@@ -99,7 +99,10 @@ def _not_a_request(signal: OtlpSignal, reason: str) -> MalformedRequest:
 
 
 def _unwrap(documents: list[Any]) -> list[Any]:
-    """Return the requests in documents. Jaeger's API has them in `result`, Tempo's in `trace` or as `batches`."""
+    """Return the requests in documents. Jaeger's API has them in `result`, Tempo's in `trace` or as `batches`.
+
+    Java's exporter `logging-otlp` writes the spans of each resource without a request around them.
+    """
     requests = []
     for item in documents:
         request = item
@@ -108,6 +111,8 @@ def _unwrap(documents: list[Any]) -> list[Any]:
             if "batches" in request:
                 _pad_ids(request["batches"])
                 request = {"resourceSpans": request["batches"]}
+            elif "scopeSpans" in request:
+                request = {"resourceSpans": [request]}
         requests.append(request)
     return requests
 

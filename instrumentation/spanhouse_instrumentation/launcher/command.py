@@ -135,7 +135,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
         os.environ["SPANHOUSE_OTEL_FIND_JOBS"] = str(options.find_jobs).lower()
     try:
         if spans_file := options.spans_file or os.environ.get("SPANHOUSE_OTEL_SPANS_FILE"):
-            os.environ["SPANHOUSE_OTEL_SPANS_FILE"] = _prepare_spans_file(Path(spans_file))
+            os.environ["SPANHOUSE_OTEL_SPANS_FILE"] = _prepare_spans_file(Path(spans_file), bool(options.spans_file))
         if options.action:
             return _ACTIONS[options.action][0](command)
         if not command or command == ["-m"]:
@@ -153,13 +153,13 @@ def main(arguments: Sequence[str] | None = None) -> int:
     return _execute(resolved_command)
 
 
-def _prepare_spans_file(path: Path) -> str:
+def _prepare_spans_file(path: Path, is_new: bool) -> str:
     """Create a file that only its owner can read, and return its path for processes in any directory."""
     path.touch(0o600)
     if path.is_file():
         path.chmod(0o600)
-        if path.stat().st_size:
-            print(f"spanhouse-run: {path} has spans already; the new ones are appended", file=sys.stderr)
+        if is_new:  # the spans of an earlier run would hide a change, or outlast its repair
+            os.truncate(path, 0)
     return str(path.absolute())
 
 
@@ -197,7 +197,7 @@ def _create_parser() -> ArgumentParser:
     parser.add_argument("command", nargs=REMAINDER, help="the usual command of the program, or a script")
     parser.add_argument("-m", dest="module", nargs=REMAINDER, help="a module, as in python -m")
     parser.add_argument("--logs", action="store_true", help="also send the records of Python's logging")
-    parser.add_argument("--spans-file", metavar="FILE", help="append all spans to a file, for `spanhouse diff`")
+    parser.add_argument("--spans-file", metavar="FILE", help="write all spans to a new file, for `spanhouse diff`")
     parser.add_argument("--profile", action="store_true", help="record which functions take the time of slow spans")
     parser.add_argument(
         "--find-jobs", action=BooleanOptionalAction, help="trace the functions that any library calls as jobs"

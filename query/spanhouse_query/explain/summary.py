@@ -81,6 +81,8 @@ def _write_cause_headline(cause: ExplainedCause) -> str:
         return f"Calls to {subject} fail"
     if evidence.type == "gap" and evidence.peer:
         return f"{subject} falls behind its queue"
+    if evidence.type == "calls" and not cause.shared:  # its added time lacks the work around the calls
+        return f"{subject} makes more calls"
     if added_ns:
         return f"{subject} takes {humanize_duration(added_ns)} longer"
     return f"{subject} {_PREDICATES.get(evidence.type, 'behaves differently')}"

@@ -40,7 +40,7 @@ _COLLECTION = r"""^\{\s*["'](?:find|insert|update|delete|aggregate|count|distinc
 
 KEY_PREFIX = r"[A-Za-z_.-]+:"
 
-_COLUMN_LIST = re.compile(r"\b(SELECT) .{20,}? (FROM )", re.IGNORECASE | re.DOTALL)
+_COLUMN_LIST = re.compile(r"\b(SELECT) (?!COUNT\().{20,}? (FROM )", re.IGNORECASE | re.DOTALL)
 
 _SPACES = (r"\s{2,}|[\t\n\r]", " ")
 _ENDS = (r"^ |[ ;]+$", "")

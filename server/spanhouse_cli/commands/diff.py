@@ -61,6 +61,8 @@ def diff(api: Api, before: str, after: str, format_: str, as_json: bool, allow: 
     modes = [mode for mode in ("versions", "ranges", "filters", "traces") if options.pop(mode)]
     values = {name.rstrip("_"): value for name, value in options.items() if value is not None}
     _check_options(modes, values, allow)
+    if before == after:
+        raise click.UsageError("BEFORE and AFTER are the same, so nothing could differ")
     try:
         if modes:
             parameters = {name: str(value) for name, value in values.items()} | _name_sides(modes[0], before, after)

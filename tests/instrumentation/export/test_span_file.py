@@ -44,6 +44,7 @@ for child in children:
 @pytest.mark.slow
 def test_processes_write_all_their_spans_to_one_private_file(tmp_path):
     (tmp_path / "suite.py").write_text(SUITE)
+    (tmp_path / "branch.otlp").write_text("the spans of an earlier run")
     variables = environment(OTEL_TRACES_SAMPLER="always_off", OTEL_SERVICE_NAME="shop")
     for name, statements in (("main.otlp", "1"), ("branch.otlp", "6")):
         result = run(["--spans-file", name, "python", "suite.py", statements], tmp_path, variables)

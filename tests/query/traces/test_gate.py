@@ -57,6 +57,11 @@ def test_change_in_some_requests_is_named_with_what_they_share():
             stock(21) + stock(1, name="GET /b"),
             id="while a large test is deleted",
         ),
+        pytest.param(
+            stock(0) + stock(12, name="GET /b"),
+            stock(10) + stock(0, name="GET /b"),
+            id="while another loop is repaired",
+        ),
         pytest.param([("GET /a", [SITE])], [("GET /a", [WIDER_SITE] * 2)], id="rewritten and more often"),
     ],
 )
@@ -76,6 +81,7 @@ def test_more_steps_fail(before, after):
         pytest.param(stock(1, 1, 1), stock(3, 0, 0, 0), id="a cache within a name"),
         pytest.param(stock(1, 0) + stock(0, name="GET /b"), stock(0, 0) + stock(1, name="GET /b"), id="across names"),
         pytest.param([*stock(0), ("", [STOCK] * 31)], [*stock(1), ("", [STOCK] * 30)], id="a cache of a fixture"),
+        pytest.param(stock(0) + stock(8, name="GET /b"), stock(8) + stock(0, name="GET /b"), id="a large cache"),
         pytest.param(stock(0) + stock(1, name="GET /old"), stock(1), id="a cache of a deleted request"),
         pytest.param(
             [("GET /a", [SITE]), ("GET /b", [])], [("GET /a", []), ("GET /b", [WIDER_SITE])], id="a rewritten cache"
@@ -141,6 +147,7 @@ def test_slower_and_failing_steps_are_shown_and_pass():
     [
         ({"allow": ["from stock"]}, "passed"),
         ({"allow": ["GET /a: SELECT … FROM stock"]}, "passed"),
+        ({"allow": ["get a: SELECT ... FROM stock"]}, "passed"),
         ({"allow": ["GET /b: stock"]}, "failed"),
         ({"allow": ["users"]}, "failed"),
         ({"max_added": 3}, "passed"),
@@ -160,6 +167,11 @@ def test_limits_apply_to_new_requests():
     assert result.changes[0].violations == [
         "a step runs 30 times, and the limit is 10: SELECT * FROM stock WHERE sku = ?"
     ]
+
+
+def test_summary_names_the_requests_that_were_not_compared():
+    result = diff(stock(1) + stock(1, name="GET /old"), stock(1) + stock(30, name="GET /new"))
+    assert result.summary.endswith("1 ran only before, and could not be compared. 1 is new, 1 with a loop.")
 
 
 def test_nothing_passes_without_a_common_request():

@@ -50,7 +50,7 @@ export function StepChanges({ changes }: { changes: readonly RequestChange[] }) 
         in <Name value={service} />: <bdi>{displayName(text)}</bdi>.{" "}
         {example && <a href={link(`/traces/${example}`)}>Example</a>}{" "}
         {example && baseline_example && (
-          <a href={link(`/traces/${example}`, { view: "compare", with: baseline_example })}>Compare</a>
+          <a href={link(`/traces/${example}`, { view: "compare", with: baseline_example })}>(compare)</a>
         )}
       </p>
       {steps.length > 0 && (

@@ -24,6 +24,7 @@ from spanhouse_query.traces.statistics import min_z
 from spanhouse_query.traces.steps import MIN_REPETITIONS, Step
 
 _NO_RULES = Rules()
+_MAX_NAMED_SERVICES = 5
 _ORDER = ("more", "same", "less", "new", "removed")
 
 
@@ -96,10 +97,11 @@ def _compare_requests(
     count, baseline_example = len(affected), min(before, key=lambda request: abs(request.total - steps_before))
     if _does_more(changed, *sums, is_live=is_live):
         type_, (affected, steps_after, added) = "more", _select_affected(*sums, after)
-        steps_before, count = max(0, steps_after - added), len(affected)
+        steps_before, count = max(min(own.total for own in before), steps_after - added), len(affected)
     elif any(usage.fall for usage in changed) and sums[0].mean > sums[1].mean:
         type_, (improved, steps_before, saved) = "less", _select_affected(sums[1], sums[0], before)
-        steps_after, count, baseline_example, affected = max(0, steps_before - saved), len(improved), improved[0], []
+        steps_after, count, baseline_example, affected = steps_before - saved, len(improved), improved[0], []
+        steps_after = max(min(own.total for own in after), steps_after)
 
     counted = [usage for usage in changed if not rules.allows(name, usage.step)]
     has_failed = _does_more(counted, *_add_up(counted, len(before), len(after)), rules.max_added, is_live=is_live)
@@ -209,7 +211,14 @@ def _summarize(changes: Sequence[RequestChange], compared: int, before: Compared
         side = "either side" if before.requests == after.requests else "the second side" if before.requests else None
         return f"Nothing was compared, because there are no requests on {side or 'the first side'}."
     if not compared:
-        return "Nothing was compared, because the sides have no service and request in common."
+        services = [
+            ", ".join(sorted({change.service for change in changes if change.type == type_})[:_MAX_NAMED_SERVICES])
+            for type_ in ("removed", "new")
+        ]
+        return (
+            "Nothing was compared, because the sides have no service and request in common. "
+            f"The first has requests of {services[0]}, and the second of {services[1]}."
+        )
     more = [change for change in changes if change.type == "more"]
     verb = "does" if len(more) == 1 else "do"
     allowed = ", which is allowed" if more and not any(change.violations for change in more) else ""
@@ -218,6 +227,12 @@ def _summarize(changes: Sequence[RequestChange], compared: int, before: Compared
         sentences.append(f"{fewer:,} {'does' if fewer == 1 else 'do'} less.")
     if beyond := sum(bool(change.violations) and change.type != "more" for change in changes):
         sentences.append(f"{beyond:,} {'exceeds' if beyond == 1 else 'exceed'} a limit.")
+    if removed := sum(change.type == "removed" for change in changes):
+        sentences.append(f"{removed:,} ran only before, and could not be compared.")
+    if new := [change for change in changes if change.type == "new"]:
+        loops = sum(bool(change.steps) for change in new)
+        with_loops = f", {loops:,} with a loop" if loops else ""
+        sentences.append(f"{len(new):,} {'is' if len(new) == 1 else 'are'} new{with_loops}.")
     if not before.calls and not after.calls:
         sentences.append("No request has a call: check that database drivers and HTTP clients create spans.")
     if before.is_sample or after.is_sample:

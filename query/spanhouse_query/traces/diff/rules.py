@@ -24,7 +24,7 @@ class Rules:
 
     def allows(self, request: str, step: Step) -> bool:
         """Return whether a step contains a pattern, which may begin with the name of a request and a colon."""
-        return any(_contains(" ".join(step), pattern.removeprefix(f"{request}: ")) for pattern in self.allow)
+        return any(_contains(" ".join(step), _without_name(pattern, request)) for pattern in self.allow)
 
     def check_limits(self, requests: Sequence[Request]) -> Iterator[tuple[str, Request]]:
         """Yield a sentence for each limit that requests of one name exceed, with the worst of them."""
@@ -47,10 +47,16 @@ class Rules:
                 yield f"a step runs {count} times, and the limit is {self.max_repeats}: {step.short_text}", request
 
 
+def _without_name(pattern: str, request: str) -> str:
+    """Remove the name of a request from the start of a pattern. Some frameworks leave out the route's first slash."""
+    name, colon, text = pattern.partition(": ")
+    return text if colon and name.lower().replace(" /", " ") == request.lower().replace(" /", " ") else pattern
+
+
 def _contains(text: str, pattern: str) -> bool:
-    """Return whether a text contains a pattern, apart from quotes and case. `*` and `…` stand for any text."""
+    """Return whether a text contains a pattern, apart from quotes and case. `*`, `…` and `...` stand for any text."""
     text = text.translate(_QUOTES).lower()
-    for part in re.split("[*…]", pattern.translate(_QUOTES).lower()):
+    for part in re.split(r"[*…]|\.{3}", pattern.translate(_QUOTES).lower()):
         if (position := text.find(part)) < 0:
             return False
         text = text[position + len(part) :]

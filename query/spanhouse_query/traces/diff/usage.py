@@ -98,6 +98,7 @@ def mark_moves(usages: Mapping[Name, Sequence[Usage]], before: RequestSet, after
 
     The other request may be one that only its side has. It may also be no request, but the setup of a test. Tests
     make many such calls, and change with the code, so these explain a difference only if they match it exactly.
+    The same holds for a whole loop, because one change can repair a loop and cause another with the same statement.
     """
     pools = defaultdict[_Pool, list[Usage]](list)
     for (service, _), of_name in usages.items():
@@ -114,8 +115,14 @@ def mark_moves(usages: Mapping[Name, Sequence[Usage]], before: RequestSet, after
         falls = {usage: usage.fall for usage in members if not usage.rise}
         gained, lost = sum(rises.values()), sum(map(_count_lost, falls))
         is_balanced = gained - lost + outside[pool] == 0
+        if not is_balanced:
+            rises = {usage: rise for usage, rise in rises.items() if not _has_new_loop(usage)}
         _mark_smallest(rises, math.inf if is_balanced else lost + in_removed[pool])
         _mark_smallest(falls, math.inf if is_balanced else gained + in_new[pool])
+
+
+def _has_new_loop(usage: Usage) -> bool:
+    return usage.after.highest - usage.before.highest >= MIN_REPETITIONS
 
 
 def _count_lost(usage: Usage) -> float:
