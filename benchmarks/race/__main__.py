@@ -17,10 +17,11 @@ from contextlib import ExitStack
 from itertools import count
 from pathlib import Path
 from statistics import median
+from urllib.parse import urlencode
 
 from benchmarks.load.sending import send
 from benchmarks.load.steady import SERVICES, SteadyLoad
-from benchmarks.processes import data_directory
+from benchmarks.processes import data_directory, wait_for
 from benchmarks.race.peer import Peer, run_peer
 from benchmarks.race.reads import Read, Reads
 from benchmarks.reporting import environment, log_progress, markdown_table, write_result
@@ -42,6 +43,7 @@ class Reader:
     def __init__(self, runners: Sequence[Runner], reads: Sequence[Read]) -> None:
         self._runners = runners
         self._turns = ((number % 2, read) for number in count() for read in reads)
+        self.differences: list[str] = []
         self.times: defaultdict[str, list[list[float]]] = defaultdict(list)
 
     def send_next(self) -> None:
@@ -50,7 +52,7 @@ class Reader:
         requests = list(zip(self._runners, read.create_paths(), strict=True))
         times, answers = zip(*[_get(*request) for request in requests[::order]][::order], strict=True)
         if not read.agree(*answers):
-            raise SystemExit(f"the answers differ: {read.name}")
+            self.differences.append(f"{read.name} ({len(answers[0]):,} and {len(answers[1]):,} bytes)")
         self.times[read.name].append(list(times))
 
 
@@ -58,20 +60,23 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("program", type=Path, help="the program of VictoriaTraces")
     parser.add_argument("--rate", type=int, default=20_000, help="spans per second")
-    parser.add_argument("--seconds", type=int, default=180, help="of each of the two measurements")
+    parser.add_argument("--seconds", type=int, default=180, help="of each measurement; the maps need at least 120")
     parser.add_argument("--save", type=Path, help="save the results to this file")
     options = parser.parse_args()
     with data_directory() as directory:
-        figures = _race(options.program, directory, options.rate, options.seconds)
+        figures, differences = _race(options.program, directory, options.rate, options.seconds)
     rows = [
         (name, round(ours, 1), round(theirs, 1), round(ours / theirs, 2)) for name, (ours, theirs) in figures.items()
     ]
     print(markdown_table(("", "Spanhouse", "peer", "ratio"), rows))
     if options.save:
         write_result(options.save, {**environment(), "spans_per_second": options.rate, "rows": rows})
+    if differences:
+        raise SystemExit(f"the answers differ: {'; '.join(differences)}")
 
 
-def _race(program: Path, directory: Path, rate: int, seconds: int) -> Figures:
+def _race(program: Path, directory: Path, rate: int, seconds: int) -> tuple[Figures, list[str]]:
+    """Return the figures, and the reads whose answers differ."""
     load, reads = SteadyLoad(rate, rate * _CYCLE_SECONDS), Reads()
     # The programs stop first after an interruption, which also ends the senders.
     with ThreadPoolExecutor(2) as pool, ExitStack() as stack:
@@ -85,20 +90,23 @@ def _race(program: Path, directory: Path, rate: int, seconds: int) -> Figures:
         ]
         log_progress(f"sending {rate:,} spans per second for {duration} s")
         time.sleep(_WARM_UP_SECONDS)
-        figures = _measure((ours, peer), reads, seconds)
+        reader = Reader((ours, peer), reads.list_all())
+        figures = _measure((ours, peer), reader, seconds)
         sent, sent_to_peer = (sender.result() for sender in senders)
-        time.sleep(2)  # the peer stores once a second
-        peer_spans = int(json.loads(_get(peer, "/select/logsql/query?query=span_id:*|count()n")[1])["n"])
+        if sent.rejections or sent_to_peer.rejections:
+            raise SystemExit(f"requests were rejected: {sent.responses}, and by the peer: {sent_to_peer.responses}")
+        peer_spans = sent_to_peer.acknowledged.spans
+        wait_for(lambda: _count_spans(peer) == peer_spans, "the peer to store all spans", interval=2, timeout=90)
         ours.wait_until_stored()
     contents = read_store(ours.directory)
-    if sent.rejections or contents.fingerprint != sent.acknowledged or peer_spans != sent_to_peer.sent_spans:
-        raise SystemExit("not all spans were stored")
+    if contents.fingerprint != sent.acknowledged:
+        raise SystemExit(f"the stored spans {contents.fingerprint} differ from the sent ones {sent.acknowledged}")
     peer_bytes = sum(path.stat().st_size for path in (directory / "peer").rglob("*") if path.is_file())
-    return figures | {"bytes of a span on disk": (contents.bytes_per_span, peer_bytes / peer_spans)}
+    return figures | {"bytes of a span on disk": (contents.bytes_per_span, peer_bytes / peer_spans)}, reader.differences
 
 
-def _measure(runners: Sequence[Runner], reads: Reads, seconds: int) -> Figures:
-    reader, memory = Reader(runners, reads.list_all()), []
+def _measure(runners: Sequence[Runner], reader: Reader, seconds: int) -> Figures:
+    memory = []
 
     def measure_cpu(step: Callable[[], None]) -> list[float]:
         start, before = time.monotonic(), [runner.tree.cpu_seconds for runner in runners]
@@ -116,6 +124,11 @@ def _measure(runners: Sequence[Runner], reads: Reads, seconds: int) -> Figures:
         "resident memory at its peak, MB": [runner.tree.peak_memory >> 20 for runner in runners],
         **{f"{name}, ms": _medians(times) for name, times in reader.times.items()},
     }
+
+
+def _count_spans(peer: Peer) -> int:
+    query = urlencode({"query": "span_id:* | count() spans"})
+    return int(json.loads(_get(peer, f"/select/logsql/query?{query}")[1])["spans"])
 
 
 def _medians(pairs: Sequence[Sequence[float]]) -> list[float]:

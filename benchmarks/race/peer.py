@@ -28,7 +28,8 @@ def run_peer(program: Path, directory: Path) -> Iterator[Peer]:
             return client.connect_ex((host, port)) == 0
 
     options = [f"-httpListenAddr={host}:{port}", f"-storageDataPath={directory}", "-servicegraph.enableTask"]
-    process = subprocess.Popen([program, *options, "-loggerLevel=ERROR"], stdout=subprocess.DEVNULL)
+    options += ["-http.connTimeout=0", "-loggerLevel=ERROR"]  # the senders do not connect again
+    process = subprocess.Popen([program, *options], stdout=subprocess.DEVNULL)
     try:
         wait_for(is_listening, "the peer to start", interval=0.1, process=process)
         addresses = {"http": f"{host}:{port}", "otlp_http": f"{host}:{port}/insert/opentelemetry"}
