@@ -53,6 +53,8 @@ _REQUESTS = {
     "explain?service=hotels": _SPANS // 25,
     "analyze?group_by=travel.origin&measure=p99(duration)": _SPANS,
     "analyze?signal=logs&group_by=code.line.number": _LOGS,
+    "export?service=hotels": _SPANS // 25,
+    "export?service=hotels&signal=logs&format=otlp": _LOGS // 25,
     "metrics/attributes?metric=$metric": 0,
     "metrics/attributes/partner/values?metric=$metric": 0,
     "metrics/promql?metric=$metric": 0,
@@ -97,12 +99,13 @@ _PREVIEWS = {
     "alerts/replay": {"from": "$start", "group": {"name": "load", "rules": [{"alert": "A", "expr": _RATE}]}},
     "slos/preview": {"service": "hotels", "objective": 99.5},
     "privacy/preview": {"text": "- scrub: user.id"},
+    "sql": {"from": "$start", "statement": "SELECT name, quantile(0.95)(duration) FROM spans GROUP BY name"},
     "deletions/preview": {"traces": ["$trace_id"]},
 }
 _COMMANDS = (
     *("status", "config", "explain --service hotels", "analyze --group-by service", "logs", "alerts list"),
     *("checks list", "nodes", "users list", "tokens list", "audit list", "audit verify", "compliance"),
-    "quarantine list",
+    *("quarantine list", "services", "traces"),
 )
 # The values of placeholders, by the part of the path before them.
 _PLACEHOLDERS = {

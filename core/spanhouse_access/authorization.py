@@ -6,7 +6,7 @@ from spanhouse_access.errors import AccessError, Forbidden, Unauthenticated
 from spanhouse_access.identity import Identity
 from spanhouse_access.roles import Action, Grant
 
-_NEED_CREDENTIALS = (Action.MANAGE_ACCESS, Action.MANAGE_DATA, Action.SEND)
+_NEED_CREDENTIALS = (Action.MANAGE_ACCESS, Action.MANAGE_DATA, Action.RUN_SQL, Action.SEND)
 
 
 class Authorization:

@@ -51,6 +51,8 @@ class Action(Enum):
     READ_PRIVACY = "read or preview privacy rules", (Role.ADMIN,)
     CHANGE_PRIVACY = "change privacy rules", (Role.ADMIN,)
     CHANGE_LINKS = "change the URL templates of links", (Role.ADMIN,)
+    # The embedded engine has no users, so only the check of the statement keeps it from the files of the machine.
+    RUN_SQL = "run SQL", (Role.ADMIN,)
     HAND_OVER = "make another member the primary", (Role.ADMIN,)
     MANAGE_DATA = "back up, restore or delete data", (Role.ADMIN,)
     MANAGE_ACCESS = "manage users and tokens, or read the audit log", (Role.ADMIN,)

@@ -119,6 +119,10 @@ _MENTIONED_TABLE = re.compile(r" in table \w+\.(\w+)")
 _UNKNOWN_PART = 232
 _NOTHING_TO_KILL = 785
 _S3_ERROR = 499
+_FAULT = re.compile(r"DB::Exception: (?:Received from \S+ DB::Exception: )?(?P<text>.*) \([A-Z_0-9]+\)", re.DOTALL)
+# What follows quotes the whole statement, the plan or all keywords of the grammar.
+_CONTEXT = re.compile(r"\b[Ii]n (?:scope|query) (?=SELECT|WITH)|: [Ww]hile executing|Expected one of|\. Stack trace")
+_HINT = re.compile(r"Maybe you meant: \[.*?\]")
 _UNTRUSTED_CERTIFICATE = "CERTIFICATE_VERIFY_FAILED"  # from OpenSSL
 
 
@@ -217,6 +221,16 @@ def _unavailable(error: ClickHouseError) -> StoreUnavailable:
         return DiskFull()
     reason = _reason(error)
     return StoreUnavailable(reason if reason == str(error) else f"the store cannot be reached: {reason}")
+
+
+def statement_fault(error: StoreError) -> str:
+    """Return what ClickHouse finds wrong with a statement, or an empty text for a failure of the store or a limit."""
+    match = _FAULT.search(str(error))
+    if not match or type(error) is not StoreError or is_denied(error):
+        return ""
+    reason = _CONTEXT.split(match["text"], maxsplit=1)[0].rstrip(" .:")
+    hint = _HINT.search(match["text"], len(reason))
+    return f"{reason}. {hint[0]}" if hint else reason
 
 
 def is_out_of_memory(error: StoreError) -> bool:

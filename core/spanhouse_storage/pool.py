@@ -179,9 +179,11 @@ class QueryPool:
 
         def run(client: Client, limit_settings: dict[str, Any]) -> bytes:
             tenant_filter = self._tenant_filter.settings(client, sql, tenant, environment)
-            clause = settings_clause(self._combine(limit_settings, settings) | tenant_filter)
+            all_settings = self._combine(limit_settings, settings) | tenant_filter
             sql_text, sql_parameters = split_long_arrays(sql, parameters or {})
-            return client.raw_query(f"{sql_text}\n{clause}", sql_parameters, dict(self.layout.read_settings), output)
+            if self.layout.is_cluster:  # a clause could not change `readonly` after the request has set it
+                return client.raw_query(sql_text, sql_parameters, {**self.layout.read_settings, **all_settings}, output)
+            return client.raw_query(f"{sql_text}\n{settings_clause(all_settings)}", sql_parameters, fmt=output)
 
         return await self._run(self._share_shard_failure(run, sql), limits, is_read=True)
 

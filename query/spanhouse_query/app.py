@@ -14,7 +14,7 @@ from starlette.applications import Starlette
 from starlette.convertors import PathConvertor, StringConvertor, register_url_convertor
 from starlette.exceptions import HTTPException
 from starlette.middleware import Middleware
-from starlette.middleware.gzip import GZipMiddleware
+from starlette.middleware.gzip import DEFAULT_EXCLUDED_CONTENT_TYPES, GZipMiddleware
 from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import Route
@@ -35,6 +35,8 @@ from spanhouse_query.errors import details as error_details
 from spanhouse_query.errors import endpoints as errors
 from spanhouse_query.errors import states as error_states
 from spanhouse_query.explain import endpoints as explain
+from spanhouse_query.export import endpoints as export
+from spanhouse_query.export import parquet
 from spanhouse_query.http_api import openapi
 from spanhouse_query.http_api.adapter import EndpointAdapter
 from spanhouse_query.http_api.endpoint import Endpoint, bind
@@ -53,6 +55,7 @@ from spanhouse_query.pods import endpoints as pods
 from spanhouse_query.queues import endpoints as queues
 from spanhouse_query.service_map import endpoints as service_map
 from spanhouse_query.services import endpoints as services
+from spanhouse_query.sql import endpoints as sql
 from spanhouse_query.topology import endpoints as topology
 from spanhouse_query.traces import endpoints as traces
 from spanhouse_query.web import link_templates, stream
@@ -60,6 +63,7 @@ from spanhouse_query.web.stream import CountInserts
 from spanhouse_query.web.web_page import web_page_routes, with_not_found_page
 
 _DEFAULT = QueryConfig()
+_COMPRESSED_TYPES = (*DEFAULT_EXCLUDED_CONTENT_TYPES, parquet.MEDIA_TYPE)
 
 
 class _TextConvertor(PathConvertor):
@@ -130,8 +134,9 @@ def _add_features(
 ) -> None:
     store, access = operations.store, operations.access
     features = (services, service_map, databases, queues, traces, errors, logs, explain, metric_queries, topology)
-    for feature in (*features, accounts, instrumentation, analyze, pods):
+    for feature in (*features, accounts, instrumentation, analyze, pods, export):
         operations.add(feature.ENDPOINTS)
+    operations.add(bind(sql.ENDPOINTS, store.open_pool(2, store.queries.limits, reads_telemetry=True)))
     pool = store.open_pool(2, store.queries.limits)  # saving must not wait for the queries of panels
     operations.add(bind(dashboards.ENDPOINTS, dashboards.Dashboards(Documents(pool, "dashboard"), shipped_dashboards)))
     operations.add(bind(saved_views.ENDPOINTS, Documents(pool, "view")))
@@ -163,7 +168,7 @@ def _http_app(operations: Operations, metrics: QueryMetrics) -> Starlette:
         middleware=[
             Middleware(ResponseHeadersMiddleware),
             Middleware(DisconnectMiddleware),
-            Middleware(GZipMiddleware, compresslevel=4),
+            Middleware(GZipMiddleware, compresslevel=4, exclude_content_types=_COMPRESSED_TYPES),
         ],
         exception_handlers={
             HTTPException: with_not_found_page(

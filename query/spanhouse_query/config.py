@@ -19,6 +19,7 @@ class QueryConfig:
         query. It must equal the lookback of the rollup, which stores matched calls. Otherwise the service map changes
         when a minute is rolled up.
     retention, max_data_size: how long and how much data is stored, as configured in the collector.
+    has_sql_tool: whether MCP offers SQL.
     computed_metrics: the gauges that other packages add to PromQL, by name. They have no stored samples. Each function
         takes a `RequestContext`, a `Selector` and `Steps`, and returns a `Matrix`.
     """
@@ -31,4 +32,5 @@ class QueryConfig:
     lookback: int = 15
     retention: Retention = field(default_factory=Retention)
     max_data_size: int | None = None
+    has_sql_tool: bool = False
     computed_metrics: Mapping[str, Callable[..., Awaitable[Any]]] = field(default_factory=dict, hash=False)

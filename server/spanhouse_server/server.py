@@ -412,7 +412,7 @@ class Server:
         )
         self._tasks.start(compliance.run(self._leader), "compliance")
         endpoints += bind(compliance_api.ENDPOINTS, compliance)
-        if self._settings.mcp == "read":
+        if self._settings.mcp != "off":
             endpoints += bind(mcp_api.ENDPOINTS, operations)
         if collector is not None:
             endpoints += bind(test_trace.ENDPOINTS, test_trace.ExampleTraces(collector))
@@ -498,6 +498,7 @@ class Server:
             lookback=lookback_minutes(self._settings),
             retention=retention(self._settings),
             max_data_size=self._settings.max_data_size,
+            has_sql_tool=self._settings.mcp == "sql",
             computed_metrics=COMPUTED_METRICS,
         )
 

@@ -44,6 +44,7 @@ PARAMETERS = {
     "/api/v1/queues/{name}": {"name": "orders"},
     "/api/v1/metrics/query": {"group_by": "owner", "aggregation": "max"},
     "/api/v1/metrics/query_range": {"group_by": "owner"},
+    "/api/v1/export": {"format": "otlp"},
     "/api/traces": {"service": "cart"},
     "/api/v3/traces": {"query.service_name": "cart", **TIMES},
     "/api/v3/spans": TIMES,
@@ -67,7 +68,7 @@ PARAMETERS = {
 WITH_MARKS = {
     *(f"/api/v1/{path}" for path in ("services", "service-map", "statements", "queues", "traces", "traces/{trace_id}")),
     *(f"/api/v1/{path}" for path in ("metrics/query_range", "metrics/stream")),
-    *(f"/api/v1/{path}" for path in ("dashboards", "views", "users", "audit")),
+    *(f"/api/v1/{path}" for path in ("dashboards", "views", "users", "audit", "export")),
     *("/prometheus/api/v1/query", "/alertmanager/api/v2/silences", "/api/services"),
     *(f"/loki/api/v1/{path}" for path in ("query_range", "query", "label/{name}/values")),
     *(f"/loki/api/v1/{path}" for path in ("index/volume", "detected_field/{name}/values", "patterns")),

@@ -14,7 +14,7 @@ import httpx2
 import pytest
 from mcp import Client, StdioServerParameters
 from mcp.client.streamable_http import streamable_http_client
-from spanhouse_query.mcp.catalogue import TOOLS
+from spanhouse_query.mcp.catalogue import select_tools
 
 from tests.access.server.installation import running_installation
 from tests.query.explain.shop import BASELINE, WINDOW, Shop
@@ -143,7 +143,7 @@ async def test_definitions_are_short_flat_and_read_only(installation):
     text = tools.model_dump_json(by_alias=True, exclude_none=True)
     assert len(text) + len(instructions) < 8000
     assert not re.search(r"\$ref|anyOf|tenant", text)
-    assert [tool.annotations.read_only_hint for tool in tools.tools] == [True] * len(TOOLS)
+    assert [tool.annotations.read_only_hint for tool in tools.tools] == [True] * len(select_tools(has_sql=False))
 
 
 @pytest.mark.slow
@@ -351,7 +351,7 @@ def test_command_without_a_server_prints_only_messages_and_says_how_to_start_one
             return json.loads(process.stdout.readline())["result"]
 
         ask("initialize", **start)
-        assert [tool["name"] for tool in ask("tools/list")["tools"]] == list(TOOLS)
+        assert [tool["name"] for tool in ask("tools/list")["tools"]] == list(select_tools(has_sql=False))
         assert "spanhouse up" in ask("tools/call", name="overview")["content"][0]["text"]
         assert process.communicate()[0] == ""
     assert process.returncode == 0

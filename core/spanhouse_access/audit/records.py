@@ -19,6 +19,7 @@ AMENDMENT = "amendment"
 Their target is the number of that record, a space, and the name of what was changed. Their outcome replaces its own.
 """
 _MAX_TEXT = 1000
+_MAX_AMENDMENT = 64_000  # a whole statement of SQL, with a space after each character
 
 
 class Event(NamedTuple):
@@ -37,7 +38,8 @@ class Event(NamedTuple):
         cls, identity: Identity, action: str, *, tenant: str = "", target: str = "", outcome: Outcome = "allowed"
     ) -> Event:
         texts = (identity.name, identity.method, identity.address, action, tenant, target, outcome)
-        return cls(*(text[:_MAX_TEXT].encode(errors="replace").decode() for text in texts))
+        limit = _MAX_AMENDMENT if action == AMENDMENT else _MAX_TEXT
+        return cls(*(text[:limit].encode(errors="replace").decode() for text in texts))
 
 
 class Head(NamedTuple):

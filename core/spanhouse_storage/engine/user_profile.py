@@ -63,7 +63,7 @@ class UserProfile:
     def __init__(self, client: Client, config: ServerConfig) -> None:
         self._owner = f"the profile of the ClickHouse user {config.user!r} at {config.url}"
         self._settings = {name: _Setting(*columns) for name, *columns in client.query(_READ).result_rows[0][0]}
-        adjustable = self._select(LIMITS | HINTS)
+        adjustable = self._select({*LIMITS, *HINTS, "readonly"})  # a user who only reads cannot change that mode
         self._constraints = {name: setting for name, setting in adjustable.items() if setting.is_constrained}
         self._restricts_groups = any(setting.is_constrained for setting in self._select(GROUP_LIMIT).values())
         self._reported_limits: set[str] = set()

@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from spanhouse_runtime.units import MINUTE_NS, MINUTE_S
 
 _READS = re.compile(
-    r"[\s(]*(?:SELECT|WITH|SHOW|SET|KILL|EXISTS|DESCRIBE|CHECK"
+    r"[\s(]*(?:SELECT|WITH|EXPLAIN|SHOW|SET|KILL|EXISTS|DESCRIBE|CHECK"
     r"|SYSTEM (?:(?:STOP|START) TTL MERGES|START CLEANUP|WAIT LOADING PARTS))\b"
 )
 _INSERT = re.compile(r"\s*INSERT INTO `?(\w+)`?[\s(]")

@@ -60,14 +60,14 @@ async def build_log_filter(
     if node is None and q and q.strip():
         node = report_readings(reader, read_search(q, LOG))
     if node is not None:
-        records = _all_of(conditions) if uses_index else None
+        records = all_of(conditions) if uses_index else None
         conditions.append(await node_condition(reader, node, q or "", LOG, indexed_records=records))
     if traces and traces.strip():
-        conditions.append(await _traces_condition(reader, time_range, traces))
-    return _all_of(conditions)
+        conditions.append(await traces_condition(reader, time_range, traces, LOGGED_TRACES))
+    return all_of(conditions)
 
 
-def _all_of(conditions: list[Condition]) -> Condition:
+def all_of(conditions: list[Condition]) -> Condition:
     parameters = {name: value for condition in conditions for name, value in condition.parameters.items()}
     return Condition(" AND ".join(condition.sql for condition in conditions), parameters)
 
@@ -84,11 +84,12 @@ def filter_errors_of(parameter: str) -> Iterator[None]:
         raise
 
 
-async def _traces_condition(reader: Reader, time_range: TimeRange, text: str) -> Condition:
+async def traces_condition(reader: Reader, time_range: TimeRange, text: str, candidates: str = "") -> Condition:
+    """Select the rows of the traces that match the parameter `traces`. candidates: see `traces` in `find_reach`."""
     with filter_errors_of("traces"):
         node = report_readings(reader, read_traces(text), "traces")
         spans = await node_condition(reader, node, text, prefix="t", span_range=time_range)
-    reach = await find_reach(reader, time_range, traces=LOGGED_TRACES)
+    reach = await find_reach(reader, time_range, traces=candidates)
     sql = in_trace(spans.sql).replace(SPANS_NEAR_RANGE, reach).replace(SPANS_IN_RANGE, reach)
     # The spans have their own range, which stays the same while a search reads the records in windows.
     sql = sql.replace("{from:", "{spans_from:").replace("{to:", "{spans_to:")

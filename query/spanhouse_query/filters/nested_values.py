@@ -87,6 +87,7 @@ def shown_value(typed_value: str) -> str:
 # step of the fold in `any_value_satisfies` takes the engine 0.2 ms, for a block of rows as for one row.
 _MAX_VALUES = 100
 _MAX_KEY_PARTS = 16
+_MAX_JSON_STEPS = 2000
 
 # Tags of OTLP's messages: number of the field and wire type. Entries, keys and strings share one.
 _TEXT, _BOOL, _INTEGER, _MEMBER, _DOUBLE, _LIST, _MAP = 10, 16, 24, 18, 33, 42, 50
@@ -182,6 +183,57 @@ def member_at(path: str) -> str:
     return _with({"maps": maps}, f"base64Encode({fold}.1)")
 
 
+def readable_attributes(prefix: str = "") -> str:
+    """Return SQL for `attributes` as a map of strings, with lists and maps as JSON. prefix: such as `s.`."""
+    attributes, types = f"{prefix}attributes", f"{prefix}attribute_types"
+    texts = f"""arrayMap(
+        (stored, letter) -> if(letter IN {NESTED_TYPES}, {_to_json("stored", "letter")}, stored),
+        mapValues({attributes}), splitByString('', {types}::String))"""
+    converted = f"mapFromArrays(mapKeys({attributes})::Array(String), {texts})"
+    return f"if(match({types}, '[{''.join(NESTED_TYPES)}]'), {converted}, {attributes}::Map(String, String))"
+
+
+def _to_json(text: str, letter: str) -> str:
+    """Return SQL that converts a stored list or map to JSON. One that may have too many entries stays as it is.
+
+    The SQL is a fold that reads one entry in each step. Its state has the JSON so far, and a stack of the open lists
+    and maps. Each has its tag, its unread entries, and the text that follows the last of them. For `[1,{"a":2}]`:
+
+        [           (list, 1 {"a":2}, "]")
+        [1,         (list, {"a":2}, "]")
+        [1,{        (map, "a":2, "}]")
+        [1,{"a":2}]
+    """
+    is_nested = f"ascii(content) IN ({_LIST}, {_MAP})"
+    opening, closing = (f"if(ascii(content) = {_MAP}, '{pair[0]}', '{pair[1]}')" for pair in ("{[", "}]"))
+    json_value = f"""multiIf(
+        {is_nested}, concat({opening}, if(inner = '', concat({closing}, ending), '')),
+        concat({_JSON_SCALAR}, ending))"""
+    key = f"if(top.1 = {_MAP}, concat(toJSONString(if(has_key, pair.1, '')), ':'), '')"
+    opened = f"(ascii(content)::UInt8, if({is_nested}, inner, ''), concat({closing}, ending))"
+    stack = (
+        f"arrayFilter(open -> open.2 != '', arrayConcat(arrayPopBack(state.2), [(top.1, entry.2, top.3), {opened}]))"
+    )
+    state = f"(concat(state.1, {key}, {json_value}), {stack})"
+    for names in (
+        {"inner": f"{_split_field('content')}.1"},
+        {"content": f"if(top.1 = {_MAP}, {_split_field('if(has_key, pair.2, entry.1)')}.1, entry.1)"},
+        {"pair": _split_field("entry.1"), "has_key": f"ascii(entry.1) = {_TEXT}", "ending": _ENDING},
+        {"entry": _split_field("top.2")},
+        {"top": "state.2[-1]"},
+    ):
+        state = _with(names, state)
+    start = f"""if({letter} = 'k',
+        ('{{', [({_MAP}::UInt8, message, '}}')]),
+        ('[', [({_LIST}::UInt8, message, ']')]))"""
+    fold = f"arrayFold((state, n) -> if(empty(state.2), state, {state}), range(steps), {start}).1"
+    json = f"multiIf(message = '', if({letter} = 'k', '{{}}', '[]'), steps = 0, {text}, {fold})"
+    # Each entry begins with the same byte.
+    entries = f"countSubstrings(message, char({_TEXT}))"
+    json = _with({"steps": f"if({entries} > {_MAX_JSON_STEPS}, 0, {entries})"}, json)
+    return _with({"message": f"tryBase64Decode({text})"}, json)
+
+
 def _split_field(message: str) -> str:
     """Return an SQL tuple: the content of a message's first field, which must have a length, and the other fields."""
     parts = "(substring(head, begin, size), substring(head, begin + size))"
@@ -232,3 +284,13 @@ _VALUE = f"""multiIf(
                 arraySum(i -> bitShiftLeft(toUInt64({_byte("i + 2")} % 128), 7 * i), range({_VARINT_SIZE}))::Int64),
             tag = {_DOUBLE}, toString(reinterpretAsFloat64(substring(head, 2, 8))),
             base64Encode({_CONTENT}))"""
+_ENDING = "if(entry.2 = '', top.3, ',')"
+_JSON_SCALAR = f"""multiIf(
+            content = '', 'null',
+            ascii(content) = {_TEXT}, toJSONString(inner),
+            ascii(content) = {_BOOL}, if(endsWith(content, '\\0'), 'false', 'true'),
+            ascii(content) = {_INTEGER}, toString(arraySum(
+                i -> bitShiftLeft(toUInt64(reinterpretAsUInt8(substring(content, i + 2, 1)) % 128), 7 * i),
+                range(10))::Int64),
+            ascii(content) = {_DOUBLE}, toJSONString(reinterpretAsFloat64(substring(content, 2, 8))),
+            toJSONString(base64Encode(inner)))"""

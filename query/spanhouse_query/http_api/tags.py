@@ -12,7 +12,7 @@ _PATTERNS = {
     "Traces": "/api/v1/(traces|trace-file|important-traces|select|attributes|diff|repeated-steps)",
     "Errors": "/api/v1/errors",
     "Metrics": "/api/v1/metrics",
-    "Analysis": "/api/v1/(analyze|explain|insights/overview|weekly-report)",
+    "Analysis": "/api/v1/(analyze|sql|export|explain|insights/overview|weekly-report)",
     "Incidents": "/api/v1/incidents",
     "Alerts": "/api/v1/(alerts|slos|baselines|insights)",
     "Notifications": "/api/v1/(notifications|receivers)",

@@ -72,6 +72,10 @@ class StoredLog(NamedTuple):
         return LogPosition(self.ts, self.arrived, self.position)
 
 
+RECORD_COLUMNS = f"""toUnixTimestamp64Nano(ts), toUnixTimestamp64Nano(arrived), position, hex(trace_id), hex(span_id),
+    {", ".join(StoredLog._fields[5:-1])}, layout"""
+
+
 class LogRecord(Answer):
     """A log record."""
 
@@ -105,9 +109,7 @@ def records_sql(condition: str, *, is_descending: bool) -> str:
     """Build the query for the first {limit} records that match a condition."""
     order = ", ".join(f"{column} DESC" if is_descending else column for column in LogPosition._fields)
     return f"""
-SELECT
-    toUnixTimestamp64Nano(ts), toUnixTimestamp64Nano(arrived), position, hex(trace_id), hex(span_id),
-    {", ".join(StoredLog._fields[5:-1])}, layout
+SELECT {RECORD_COLUMNS}
 FROM logs
 WHERE {condition}
 ORDER BY {order}
@@ -134,11 +136,12 @@ async def read_records(
         sql = LOGS.include_copies(sql, where.sql)
     settings = {**(SMALL_READ if is_small else {}), "max_result_bytes": reader.pool.limits.memory // _RESULT_COPIES}
     lines = await reader.json_lines(sql, settings=settings, **where.parameters, limit=limit)
-    return await to_thread.run_sync(lambda: list(map(_parse_record, lines)))
+    return await to_thread.run_sync(lambda: [parse_record(orjson.loads(line)) for line in lines])
 
 
-def _parse_record(row: bytes) -> StoredLog:
-    *columns, layout = orjson.loads(row)
+def parse_record(row: Sequence[Any]) -> StoredLog:
+    """Convert the values of RECORD_COLUMNS."""
+    *columns, layout = row
     log = StoredLog._make([*columns, ""])
     if not layout:
         return log

@@ -41,7 +41,7 @@ async def mcp(operations: Operations, context: RequestContext, parameters: McpPa
     from spanhouse_query.mcp.protocol import answer_http
 
     call = partial(call_tool, operations, context, parameters._on_store_error)
-    return await answer_http(call, context.origin.headers, parameters._message)
+    return await answer_http(call, context.origin.headers, parameters._message, has_sql=context.settings.has_sql_tool)
 
 
 ENDPOINTS = [

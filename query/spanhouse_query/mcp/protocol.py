@@ -12,7 +12,7 @@ from mcp.server.streamable_http_manager import StreamableHTTPSessionManager
 from starlette.responses import Response
 from starlette.types import Message
 
-from spanhouse_query.mcp.catalogue import INSTRUCTIONS, TOOLS, ToolResult
+from spanhouse_query.mcp.catalogue import INSTRUCTIONS, TOOLS, ToolResult, select_tools
 
 type CallTool = Callable[[str, dict[str, Any]], Awaitable[ToolResult]]
 
@@ -24,7 +24,7 @@ _DEFINITIONS = [
 ]
 
 
-async def answer_http(call: CallTool, request_headers: Mapping[str, str], body: bytes) -> Response:
+async def answer_http(call: CallTool, request_headers: Mapping[str, str], body: bytes, *, has_sql: bool) -> Response:
     """Answer one message of an admitted client. The server keeps no state, so each request has its own."""
     request: list[Message] = [{"type": "http.request", "body": body}]
     response: list[Message] = []
@@ -40,27 +40,29 @@ async def answer_http(call: CallTool, request_headers: Mapping[str, str], body: 
     fields = {"accept": "*/*", **request_headers}  # the SDK refuses a request without this optional header
     headers = [(name.encode("latin-1"), value.encode("latin-1")) for name, value in fields.items()]
     scope = {"type": "http", "method": "POST", "path": "/mcp", "query_string": b"", "headers": headers}
-    transport = StreamableHTTPSessionManager(_create_server(call), json_response=True, stateless=True)
+    transport = StreamableHTTPSessionManager(_create_server(call, has_sql=has_sql), json_response=True, stateless=True)
     async with transport.run():
         await transport.handle_request(scope, receive, send)
     start, *parts = response
     return Response(b"".join(part.get("body", b"") for part in parts), start["status"], media_type="application/json")
 
 
-async def serve_stdio(call: CallTool) -> None:
+async def serve_stdio(call: CallTool, *, has_sql: bool) -> None:
     """Answer messages until the standard input ends."""
-    server = _create_server(call)
+    server = _create_server(call, has_sql=has_sql)
     async with stdio_server() as (reader, writer):
         await server.run(reader, writer, server.create_initialization_options())
 
 
-def _create_server(call: CallTool) -> Server:
+def _create_server(call: CallTool, *, has_sql: bool) -> Server:
+    tools = select_tools(has_sql=has_sql)
+
     async def list_tools(_context: object, _parameters: object) -> types.ListToolsResult:
-        return types.ListToolsResult(tools=_DEFINITIONS)
+        return types.ListToolsResult(tools=[definition for definition in _DEFINITIONS if definition.name in tools])
 
     async def run_tool(_context: object, request: types.CallToolRequestParams) -> types.CallToolResult:
-        if request.name not in TOOLS:
-            raise MCPError(types.INVALID_PARAMS, f"unknown tool {request.name!r:.80}: use one of {', '.join(TOOLS)}")
+        if request.name not in tools:
+            raise MCPError(types.INVALID_PARAMS, f"unknown tool {request.name!r:.80}: use one of {', '.join(tools)}")
         text, is_error = await call(request.name, request.arguments or {})
         return types.CallToolResult(content=[types.TextContent(text=text)], is_error=is_error)
 

@@ -25,7 +25,7 @@ class Report:
     """The text that a tool returns, while it is built.
 
     finding: the first line.
-    link: the page of the web UI that shows the same.
+    link: the page of the web UI that shows the same, if there is one.
     """
 
     finding: str
@@ -51,7 +51,7 @@ class Report:
 
     def render(self, max_chars: int, notes: Sequence[str] = ()) -> str:
         head = "\n".join([self.finding, *notes])
-        end = f"\n\nWeb UI: {self.link}"
+        end = f"\n\nWeb UI: {self.link}" if self.link else ""
         frames = sum(len(f"\n\n{section.title}:\n{section.omission(0, max_chars)}") for section in self._sections)
         selection = self._select(max_chars - len(head) - len(end) - frames)
         lines = [head]

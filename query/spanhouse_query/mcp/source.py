@@ -1,13 +1,13 @@
 """The operations of the API, as tools call them."""
 
-from typing import Any
+from typing import Any, cast
 from urllib.parse import urlencode
 
 import orjson
 from pydantic import BaseModel
 from spanhouse_access.roles import Action
 from spanhouse_storage.tenant import DEFAULT_TENANT
-from starlette.responses import StreamingResponse
+from starlette.responses import Response, StreamingResponse
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.operations import Operations
@@ -72,6 +72,12 @@ class Source:
                 "so more records may match. Call search_logs for the rest of the time range."
             )
         return document
+
+    async def run_sql(self, request: dict[str, str]) -> Any:
+        """Return the JSON answer to a statement. Unlike other operations, this needs the role of an admin."""
+        values = {"body": request, "tenant": self._context.reader.tenant}
+        response = cast(Response, await self._operations.call("run_sql", values, self._context.origin))
+        return orjson.loads(response.body)
 
     async def find_trace_range(self, trace_id: str) -> dict[str, str]:
         """Return `from` and `to` for the spans of a trace. With a wrong clock, they are not the reported times."""

@@ -25,35 +25,41 @@ def encode_spans(convert: Callable[[StoredSpan], Json], spans: Sequence[StoredSp
     return b",".join(orjson.dumps([*map(convert, batch)])[1:-1] for batch in batches)
 
 
-def _resource_spans(resource: StoredResource, scopes: list[tuple[Scope, list[StoredSpan]]]) -> Json:
+def resource_json(resource: StoredResource) -> Json:
+    """Return the members that describe the resource in `resourceSpans` and `resourceLogs`."""
+    attributes, dropped = attribute_list(resource.attributes), resource.dropped_attributes
     return {
-        "resource": _without_defaults(
-            attributes=attribute_list(resource.attributes), droppedAttributesCount=resource.dropped_attributes
-        ),
-        "scopeSpans": [
-            {
-                "scope": _without_defaults(
-                    name=scope.name, version=scope.version, attributes=attribute_list(scope.attributes)
-                ),
-                "spans": [orjson.Fragment(encode_spans(_span, spans))],
-                **_without_defaults(schemaUrl=scope.schema_url),
-            }
-            for scope, spans in scopes
-        ],
-        **_without_defaults(schemaUrl=resource.schema_url),
+        "resource": without_defaults(attributes=attributes, droppedAttributesCount=dropped),
+        **without_defaults(schemaUrl=resource.schema_url),
     }
+
+
+def scope_json(scope: Scope) -> Json:
+    return without_defaults(name=scope.name, version=scope.version, attributes=attribute_list(scope.attributes))
+
+
+def _resource_spans(resource: StoredResource, scopes: list[tuple[Scope, list[StoredSpan]]]) -> Json:
+    scope_spans = [
+        {
+            "scope": scope_json(scope),
+            "spans": [orjson.Fragment(encode_spans(_span, spans))],
+            **without_defaults(schemaUrl=scope.schema_url),
+        }
+        for scope, spans in scopes
+    ]
+    return resource_json(resource) | {"scopeSpans": scope_spans}
 
 
 def _span(span: StoredSpan) -> Json:
     return {
         "traceId": span.trace_id,
         "spanId": span.span_id,
-        **_without_defaults(traceState=span.trace_state, parentSpanId=span.parent_span_id, flags=span.flags),
+        **without_defaults(traceState=span.trace_state, parentSpanId=span.parent_span_id, flags=span.flags),
         "name": span.name,
         "kind": span.kind,
         "startTimeUnixNano": str(span.start),
         "endTimeUnixNano": str(span.start + span.duration),
-        **_without_defaults(
+        **without_defaults(
             attributes=attribute_list(span.attributes),
             droppedAttributesCount=span.dropped_attributes,
             events=[_event(event) for event in span.events],
@@ -61,13 +67,13 @@ def _span(span: StoredSpan) -> Json:
             links=[_link(link) for link in span.links],
             droppedLinksCount=span.dropped_links,
         ),
-        "status": _without_defaults(message=span.status_message, code=span.status),
+        "status": without_defaults(message=span.status_message, code=span.status),
     }
 
 
 def _event(event: Event) -> Json:
     attributes = attribute_list(event.attributes)
-    others = _without_defaults(name=event.name, attributes=attributes, droppedAttributesCount=event.dropped_attributes)
+    others = without_defaults(name=event.name, attributes=attributes, droppedAttributesCount=event.dropped_attributes)
     return {"timeUnixNano": str(event.time), **others}
 
 
@@ -75,7 +81,7 @@ def _link(link: Link) -> Json:
     return {
         "traceId": link.trace_id,
         "spanId": link.span_id,
-        **_without_defaults(
+        **without_defaults(
             traceState=link.trace_state,
             attributes=attribute_list(link.attributes),
             droppedAttributesCount=link.dropped_attributes,
@@ -84,7 +90,7 @@ def _link(link: Link) -> Json:
     }
 
 
-def _without_defaults(**members: Any) -> Json:
+def without_defaults(**members: Any) -> Json:
     return {name: value for name, value in members.items() if value}
 
 
@@ -144,5 +150,6 @@ _VALUES: Mapping[str, Callable[[str], Json]] = {
     "x": lambda text: {"bytesValue": text},
     "a": lambda text: {"arrayValue": _array(ArrayValue.FromString(base64.b64decode(text)))},
     "k": lambda text: {"kvlistValue": _key_values(KeyValueList.FromString(base64.b64decode(text)))},
+    "j": lambda text: {"stringValue": text},  # JSON from a log line, which may be cut off
     "n": lambda text: {},
 }

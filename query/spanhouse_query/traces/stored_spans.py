@@ -136,7 +136,7 @@ _MAX_BYTES_ON_EVENT_LOOP = 1 << 17
 
 
 @dataclass(frozen=True, slots=True)
-class _Lines:
+class SpanLines:
     """Spans as lines of the query result. uses: the rare columns that they have."""
 
     lines: list[bytes]
@@ -159,13 +159,13 @@ def _columns_sql(uses: int) -> str:
     return ", ".join([_COMMON_COLUMNS, *_used_columns(uses)])
 
 
-def spans_sql(where: str, uses: int) -> str:
+def spans_sql(where: str, uses: int, clause: str = "PREWHERE") -> str:
     """Build the SQL query for complete spans. uses: the bits of the rare columns to select."""
     return f"""
 SELECT
     {_columns_sql(uses)}
 FROM spans_v2
-PREWHERE {where}
+{clause} {where}
 """
 
 
@@ -187,28 +187,30 @@ async def read_first_spans(
     """Return the first spans that satisfy a condition, of any traces. where, order: SQL."""
     sql = f"SELECT {_columns_sql(ALL_COLUMNS)} FROM spans_v2 WHERE {where} ORDER BY {order} LIMIT {limit:d}"
     lines = await context.reader.json_lines(sql, **parameters)
-    return await to_thread.run_sync(_Lines(lines, ALL_COLUMNS).parse)
+    return await to_thread.run_sync(SpanLines(lines, ALL_COLUMNS).parse)
 
 
-def _parse(parts: list[_Lines]) -> list[StoredSpan]:
+def _parse(parts: list[SpanLines]) -> list[StoredSpan]:
     return sorted((span for part in parts for span in part.parse()), key=attrgetter("start", "span_id"))
 
 
-async def _read_lines(context: RequestContext, extent: TraceExtent, span_range: SpanRange | None, uses: int) -> _Lines:
+async def _read_lines(
+    context: RequestContext, extent: TraceExtent, span_range: SpanRange | None, uses: int
+) -> SpanLines:
     where, parameters = range_condition(extent, span_range)
     settings = SMALL_READ if extent.spans <= SMALL_TRACE else None
     lines = await context.reader.json_lines(extent.with_copies(spans_sql(where, uses)), settings=settings, **parameters)
-    return _Lines(lines, uses)
+    return SpanLines(lines, uses)
 
 
-async def _read_whole_traces(context: RequestContext, extent: TraceExtent) -> list[_Lines]:
+async def _read_whole_traces(context: RequestContext, extent: TraceExtent) -> list[SpanLines]:
     """Read the traces that are not cached, because users open the results of a search, and dashboards repeat it.
 
     Spans are stored before the index counts them, so that this number is the version of a trace. It falls when copies
     are deleted, so a trace with repeated ids is not cached.
     """
     cache = context.cache
-    cached = {trace_id: cache.get(("trace", trace_id), _Lines, size) for trace_id, size in extent.sizes.items()}
+    cached = {trace_id: cache.get(("trace", trace_id), SpanLines, size) for trace_id, size in extent.sizes.items()}
     parts = [trace for trace in cached.values() if trace]
     missing = replace(extent, sizes={trace_id: size for trace_id, size in extent.sizes.items() if not cached[trace_id]})
     if not missing.sizes:
@@ -221,7 +223,7 @@ async def _read_whole_traces(context: RequestContext, extent: TraceExtent) -> li
         traces = _group_by_trace(result.lines)
     for trace_id, size in missing.sizes.items():
         if len({line.split(b",", 3)[2] for line in traces[trace_id]}) == len(traces[trace_id]) == size:
-            cache.put(("trace", trace_id), _Lines(traces[trace_id], result.uses), size)
+            cache.put(("trace", trace_id), SpanLines(traces[trace_id], result.uses), size)
     return [*parts, result]
 
 

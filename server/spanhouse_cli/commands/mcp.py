@@ -18,7 +18,8 @@ spanhouse mcp --http 127.0.0.1:8080 --tenant shop
 
 @click.command(cls=GroupedCommand, epilog=EXAMPLES)
 @with_api
-def mcp(api: Api) -> None:
+@click.option("--sql", "has_sql", is_flag=True, help="Offer SQL too. The server needs the option `mcp: sql`.")
+def mcp(api: Api, has_sql: bool) -> None:
     """Serve read-only tools to a coding agent.
 
     The agent starts this command, and speaks the Model Context Protocol (MCP) on its standard input and output. Each
@@ -40,4 +41,4 @@ def mcp(api: Api) -> None:
             return ToolResult(answer["error"]["message"], is_error=True)
         return ToolResult(answer["result"]["content"][0]["text"], answer["result"].get("isError", False))
 
-    anyio.run(serve_stdio, forward)
+    anyio.run(partial(serve_stdio, forward, has_sql=has_sql))

@@ -463,9 +463,10 @@ class Settings:
         types.count(1, 64), 4, "Limit of concurrent queries. Tenants take turns at them.", default_text=f"4{_OR_LESS}"
     )
     mcp: str = QUERIES.option(
-        types.choice("read", "off"),
+        types.choice("read", "sql", "off"),
         "read",
-        "Whether `/mcp` serves read-only tools to coding agents. They need the same role as other queries.",
+        "Whether `/mcp` serves read-only tools to coding agents. They need the same role as other queries. `sql` adds "
+        "a tool that runs SQL, which needs the role admin.",
     )
 
     alerting: bool = ALERTING.option(

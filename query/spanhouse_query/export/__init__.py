@@ -1,0 +1,1 @@
+"""Export of spans and log records as Parquet or OTLP."""

@@ -1,0 +1,1 @@
+"""Read-only SQL on the tables `spans`, `logs` and `metrics`."""
