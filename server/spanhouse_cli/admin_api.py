@@ -10,13 +10,13 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
 import click
-from spanhouse_server.configuration.loading import Configuration
 from spanhouse_server.configuration.settings import STORE, Settings, options_in
 
 from spanhouse_cli.api import Api, Responder
 from spanhouse_cli.errors import CommandError
 from spanhouse_cli.flags import COMMON_STORE_OPTIONS, with_configuration
 from spanhouse_cli.running_server import Server, find_local_server, find_server
+from spanhouse_cli.server_url import CommandConfiguration
 
 if TYPE_CHECKING:
     from spanhouse_storage import Store
@@ -41,13 +41,13 @@ def with_admin_api(*options: str, may_create: bool = False) -> Callable[[Callabl
 
     def decorate(function: Callable[..., None]) -> Any:
         @wraps(function)
-        def command(configuration: Configuration, **values: Any) -> None:
+        def command(configuration: CommandConfiguration, **values: Any) -> None:
             with connect(configuration, may_create=may_create) as responder:
                 function(Api(configuration, find=lambda _: responder), **values)
 
         names = (*options_in(STORE), "http", *options)
         common = (*COMMON_STORE_OPTIONS, *options)
-        return with_configuration(only=names, exclude=("store_wait",), common=common)(command)
+        return with_configuration(only=names, exclude=("store_wait",), common=common, takes_url=True)(command)
 
     return decorate
 
@@ -60,9 +60,9 @@ def path_of(collection: str, name: str) -> str:
 
 
 @contextmanager
-def connect(configuration: Configuration, *, may_create: bool) -> Iterator[Responder]:
-    """Provide the server at --http, or the one whose embedded engine has the data, or else answer in this process."""
-    if configuration.origins["http"].source == "flag":
+def connect(configuration: CommandConfiguration, *, may_create: bool) -> Iterator[Responder]:
+    """Provide the server at the URL or --http, or the one whose embedded engine has the data, or else answer in this process."""
+    if configuration.names_server:
         yield find_server(configuration)
         return
     from spanhouse_storage import DataDirectory, StoreError

@@ -1,7 +1,8 @@
 """Command-line flags for Spanhouse's configuration options."""
 
 import functools
-from collections.abc import Callable, Collection, Iterable
+import os
+from collections.abc import Callable, Collection, Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -9,13 +10,15 @@ import click
 from spanhouse_server.configuration.loading import load
 from spanhouse_server.configuration.options import Option
 from spanhouse_server.configuration.settings import OPTIONS
-from spanhouse_server.configuration.sources import CONFIG_VARIABLE
+from spanhouse_server.configuration.sources import CONFIG_VARIABLE, TOKEN_VARIABLE
 from spanhouse_server.configuration.span_roles import SPAN_ROLES
 from spanhouse_server.errors import ConfigurationError
 
 from spanhouse_cli.errors import InvalidConfiguration
+from spanhouse_cli.server_url import URL_VARIABLE, CommandConfiguration, option_variables, parse_url
 
 CONFIG_HELP = f"YAML file with options; environment variables and flags override it.  [env: {CONFIG_VARIABLE}]"
+_URL_HELP = f"A Spanhouse on another machine. Its API token is in {TOKEN_VARIABLE}.  [env: {URL_VARIABLE}]"
 # What `--help` shows of the commands that have many options.
 COMMON_STORE_OPTIONS = ("data_dir", "http", "store", "store_user", "store_password_file", "store_database")
 COMMON_SERVER_OPTIONS = (
@@ -101,12 +104,13 @@ def with_configuration(
     exclude: Collection[str] = (),
     common: Collection[str] = (),
     repeatable: str | None = None,
+    takes_url: bool = False,
 ) -> Callable[..., Any]:
     """Return a decorator for click commands that adds `--config` and flags for the options in `only` but not `exclude`.
 
     The command gets the loaded configuration as its first argument. If the flag of the option `repeatable` is given
     several times, it gets a further configuration for each further value. With `common`, `--help` shows only these
-    options with their first sentence, and `--help-all` shows all.
+    options with their first sentence, and `--help-all` shows all. takes_url: whether to add `--url`.
     """
     names = [name for name in only if name not in exclude and OPTIONS[name].has_flag]
 
@@ -115,21 +119,39 @@ def with_configuration(
         def command(config: Path | None, **values: Any) -> Any:
             variants = [{repeatable: value} for value in values.pop(repeatable)] if repeatable else []
             flags = {name: _to_text(values.pop(name, None)) for name in names}
+            if takes_url and "://" in (flags["http"] or "") and values["url"] is None:
+                values["url"], flags["http"] = flags["http"], None
+            url = _select_url(values.pop("url"), flags, config) if takes_url else ""
             try:
-                configurations = [load(flags | variant, config) for variant in variants or [{}]]
+                configurations = [load(flags | variant, config, option_variables()) for variant in variants or [{}]]
             except ConfigurationError as error:
                 raise InvalidConfiguration(f"invalid configuration\n\n{error}") from error
-            return function(*configurations, **values)
+            return function(*(CommandConfiguration(c.settings, c.origins, c.file, url) for c in configurations), **values)
 
         parameters = [
             OptionFlag(OPTIONS[name], is_common=name in common, is_repeatable=name == repeatable) for name in names
         ]
         help_flags = [_HELP_ALL] if common else []
+        if takes_url:
+            click.option("--url", metavar="URL", help=_URL_HELP)(command)
         own_parameters = getattr(command, "__click_params__", [])
         command.__click_params__ = [*help_flags, *reversed(parameters), *own_parameters]  # type: ignore[attr-defined]  # where click's decorators keep them, last first
         return click.option("--config", type=click.Path(path_type=Path), metavar="FILE", help=CONFIG_HELP)(command)
 
     return decorate
+
+
+def _select_url(url_flag: str | None, flags: Mapping[str, str | None], config: Path | None) -> str:
+    """Return the URL in the flag, or else that in the environment unless other flags select a Spanhouse."""
+    other_flags = [OPTIONS[name].flag for name in ("data_dir", "http", "store") if flags.get(name) is not None]
+    if url_flag is not None and other_flags:
+        raise click.UsageError(f"a URL cannot be combined with {other_flags[0]}")
+    if url_flag is None and (other_flags or config or not os.environ.get(URL_VARIABLE)):
+        return ""
+    try:
+        return parse_url(os.environ[URL_VARIABLE] if url_flag is None else url_flag)
+    except ValueError as error:
+        raise InvalidConfiguration(f"{URL_VARIABLE if url_flag is None else '--url'}: {error}") from None
 
 
 def _to_text(value: str | bool | tuple[str, ...] | None) -> str | None:

@@ -33,7 +33,9 @@ def _find_server() -> tuple[Address, bool]:
         return Address.parse(address), bool(os.environ.get("SPANHOUSE_TLS_CERT"))
     from spanhouse_server.configuration.loading import load
 
-    settings = load({}).settings
+    from spanhouse_cli.server_url import option_variables
+
+    settings = load({}, environment=option_variables()).settings
     return settings.http, settings.tls_cert is not None
 
 

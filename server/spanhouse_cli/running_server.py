@@ -1,13 +1,14 @@
 """HTTP requests of commands to a running Spanhouse."""
 
 import os
-from collections.abc import Callable, Mapping
-from contextlib import suppress
+import re
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 lazy import ssl
 
-from spanhouse_runtime.http_client import create_client, describe_failure
+from spanhouse_runtime.http_client import InvalidProxy, create_client, describe_failure, proxy_from_environment
 from spanhouse_server import runtime_file
 from spanhouse_server.configuration.address import Address, parse_address
 from spanhouse_server.configuration.loading import Configuration
@@ -15,23 +16,36 @@ from spanhouse_server.configuration.sources import TOKEN_VARIABLE
 lazy import httpx2
 
 from spanhouse_cli.errors import CommandError, InvalidConfiguration, not_running
+from spanhouse_cli.server_url import CommandConfiguration
+
+_DOT_SEGMENT = re.compile(r"(?<=/)\.\.?(?=/|$)")
 
 
 @dataclass(frozen=True, slots=True)
 class Server:
-    """A running Spanhouse server. certificate: the only one to trust, None if the server does not use TLS.
+    """A running Spanhouse server.
 
-    token: sent with each request. is_owner: whether it is the owner token of a server on this machine.
+    url: with the path prefix, if it has one.
+    token: sent with each request.
+    certificate: the only one to trust. Without it, the system's authorities must vouch for the host of the URL.
+    source: the loopback address from which to send, if the token is the owner token of a server on this machine.
+    proxy: the URL of an HTTP proxy, or empty.
     """
 
-    address: Address
-    certificate: Path | None
+    url: str
     token: str = field(default="", repr=False)
-    is_owner: bool = False
+    certificate: Path | None = None
+    source: str | None = None
+    proxy: str = field(default="", repr=False)
+
+    @classmethod
+    def at(cls, address: Address, certificate: Path | None, token: str, source: str | None = None) -> Server:
+        """Return the server that listens on an address. certificate: its own, None if it does not use TLS."""
+        return cls(f"{'https' if certificate else 'http'}://{address}", token, certificate, source)
 
     @property
-    def url(self) -> str:
-        return f"{'https' if self.certificate else 'http'}://{self.address}"
+    def is_owner(self) -> bool:
+        return self.source is not None
 
     def request(
         self,
@@ -43,33 +57,46 @@ class Server:
         *,
         on_event: Callable[[bytes], None] | None = None,
     ) -> tuple[int, bytes]:
-        """Return status code and body of a response. HTTP proxies are ignored. Raises CommandError if there is none.
+        """Return status code and body of a response. Raises CommandError if there is none.
 
         on_event: gets each line of a successful response when it arrives, which leaves the body empty.
         """
-        credentials = {"Authorization": f"Bearer {self.token}"} if self.token else {}
-        # The owner token only counts from loopback, also if the server listens on another address of this machine.
-        source = ("::1" if ":" in self.address.host else "127.0.0.1") if self.is_owner else None
+        with self.open(method, path, body, headers or {}, timeout) as response:
+            if not (on_event and response.status_code == 200):
+                return response.status_code, response.read()
+            _report_lines(response, on_event)
+            return response.status_code, b""
+
+    @contextmanager
+    def open(
+        self, method: str, path: str, body: bytes | None, headers: Mapping[str, str], timeout: float
+    ) -> Iterator[httpx2.Response]:
+        """Provide a response whose body is not read yet. Raises CommandError if there is none, or if it breaks off."""
+        headers = {**({"Authorization": f"Bearer {self.token}"} if self.token else {}), **headers}
+        path, mark, query = path.partition("?")
+        path = _DOT_SEGMENT.sub(lambda dots: "%2E" * len(dots[0]), path)  # the name `..` would select another path
+        tls = self._trust_certificate if self.certificate else None
+        response = None
         try:
             with (
-                create_client(self.url, tls=self._trust_certificate, local_address=source) as client,
+                create_client(self.url, tls=tls, proxy=self.proxy, local_address=self.source) as client,
                 client.stream(
-                    method,
-                    self.url,
-                    content=body,
-                    headers={**credentials, **(headers or {})},
-                    timeout=timeout,
-                    extensions={"target": path.encode()},  # in a URL, the name `..` would select another path
+                    method, self.url + path + mark + query, content=body, headers=headers, timeout=timeout
                 ) as response,
             ):
-                if not (on_event and response.status_code == 200):
-                    return response.status_code, response.read()
-                _report_lines(response, on_event)
-                return response.status_code, b""
+                yield response
+        except InvalidProxy as error:
+            raise InvalidConfiguration(str(error)) from None
         except (httpx2.HTTPError, httpx2.InvalidURL) as error:
+            reason = describe_failure(error)
+            if response is not None:
+                raise CommandError(f"the response of {self.url} broke off ({reason})") from error
+            if "CERTIFICATE_VERIFY_FAILED" in reason and not self.certificate:
+                advice = "If your own authority has issued it, set SSL_CERT_FILE to the certificate of that authority"
+                raise CommandError(f"the certificate of {self.url} is not trusted ({reason}). {advice}") from error
             raise CommandError(
-                f"no Spanhouse answers at {self.url} ({describe_failure(error)}). Start one with `spanhouse up`, or "
-                "select another one with --http or --data-dir"
+                f"no Spanhouse answers at {self.url} ({reason}). Start one with `spanhouse up`, or select another one "
+                "with --url, --http or --data-dir"
             ) from error
 
     def _trust_certificate(self) -> ssl.SSLContext:
@@ -91,14 +118,16 @@ def _report_lines(response: httpx2.Response, on_event: Callable[[bytes], None]) 
                 on_event(line + b"\n")
 
 
-def find_server(configuration: Configuration, *, prefers_token: bool = False) -> Server:
-    """Return the server at `http` if that is set, otherwise the one that runs on `data_dir`, or the default one.
+def find_server(configuration: CommandConfiguration, *, prefers_token: bool = False) -> Server:
+    """Return the server at the URL or at `http` if one is set, otherwise that on `data_dir`, or the default one.
 
     The one on `data_dir` gets its owner token, and others the token in the environment.
     prefers_token: whether a token in the environment replaces the owner token.
     """
+    if url := configuration.url:
+        return Server(url, _read_token_variable(), proxy=proxy_from_environment(url))
     if prefers_token and (token := _read_token_variable()):
-        return replace(find_server(configuration), token=token, is_owner=False)
+        return replace(find_server(configuration), token=token, source=None)
     settings = configuration.settings
     local = find_local_server(settings.data_dir)
     if not configuration.overrides("http", "data_dir") or settings.http.port == 0:
@@ -106,9 +135,9 @@ def find_server(configuration: Configuration, *, prefers_token: bool = False) ->
             return local
         if configuration.origins["data_dir"].source == "flag":
             raise not_running(settings.data_dir, "--http")
-    if local and local.is_owner and local.address == settings.http.reachable:
+    if local and local.is_owner and local.url.endswith(f"//{settings.http.reachable}"):
         return local
-    return Server(settings.http.reachable, settings.tls_cert, _read_token_variable())
+    return Server.at(settings.http.reachable, settings.tls_cert, _read_token_variable())
 
 
 def find_collector(configuration: Configuration) -> Server:
@@ -124,7 +153,7 @@ def find_collector(configuration: Configuration) -> Server:
             raise not_running(settings.data_dir, "--otlp-http")
     if not isinstance(address, Address):
         raise InvalidConfiguration(f"this command does not support Unix sockets, but otlp_http is {address}")
-    return Server(address.reachable, certificate, _read_token_variable())
+    return Server.at(address.reachable, certificate, _read_token_variable())
 
 
 def find_local_server(data_dir: Path) -> Server | None:
@@ -135,9 +164,11 @@ def find_local_server(data_dir: Path) -> Server | None:
     address = Address.parse(content["http"]).reachable
     certificate = Path(content["tls_cert"]) if content.get("tls_cert") else None
     try:
-        return Server(address, certificate, (data_dir / "owner.token").read_text("ascii").strip(), is_owner=True)
+        owner_token = (data_dir / "owner.token").read_text("ascii").strip()
     except OSError, ValueError:
-        return Server(address, certificate, _read_token_variable())
+        return Server.at(address, certificate, _read_token_variable())
+    # The owner token only counts from loopback, also if the server listens on another address of this machine.
+    return Server.at(address, certificate, owner_token, source="::1" if ":" in address.host else "127.0.0.1")
 
 
 def _read_token_variable() -> str:

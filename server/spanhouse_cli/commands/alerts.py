@@ -23,8 +23,8 @@ _FILES = click.argument("files", metavar="FILE...", nargs=-1, required=True, typ
 def alerts() -> None:
     """Show alerts, and check and try rules and receivers.
 
-    The commands connect to --http if it is set, otherwise to the process that runs on --data-dir. Other servers that
-    require a login need an API token in SPANHOUSE_TOKEN.
+    The commands connect to --url or --http if one is set, otherwise to the process that runs on --data-dir. Other
+    servers that require a login need an API token in SPANHOUSE_TOKEN.
     """
 
 

@@ -3,7 +3,6 @@
 from pathlib import Path
 
 import click
-from spanhouse_server.configuration.loading import Configuration
 from spanhouse_server.configuration.settings import OPTIONS
 
 from spanhouse_cli.admin_api import connect, refuse_root
@@ -12,6 +11,7 @@ from spanhouse_cli.errors import CommandError
 from spanhouse_cli.flags import COMMON_STORE_OPTIONS, GroupedCommand, with_configuration
 from spanhouse_cli.output import echo_line, format_time, humanize_size
 from spanhouse_cli.store_tasks import STORE_OPTIONS, connect_for_task, report, reporting_errors
+from spanhouse_cli.server_url import CommandConfiguration
 
 BACKUP_EXAMPLES = """
 spanhouse backup /backup/spanhouse.zip
@@ -43,7 +43,7 @@ _PATH = click.argument("path", type=click.Path(readable=False), callback=_parse_
 @with_configuration(only=STORE_OPTIONS, common=COMMON_STORE_OPTIONS)
 @_PATH
 @_ONLY
-def backup(configuration: Configuration, path: Path, only: str | None) -> None:
+def backup(configuration: CommandConfiguration, path: Path, only: str | None) -> None:
     """Save all data in a file, also while Spanhouse runs.
 
     The backup has everything that was acknowledged before it began. When it is complete and verified, it replaces an
@@ -74,7 +74,7 @@ def backup(configuration: Configuration, path: Path, only: str | None) -> None:
 @_PATH
 @_ONLY
 @click.option("--skip-damaged", is_flag=True, help="Leave out damaged parts of tables, and name them.")
-def restore(configuration: Configuration, path: Path, only: str | None, skip_damaged: bool) -> None:
+def restore(configuration: CommandConfiguration, path: Path, only: str | None, skip_damaged: bool) -> None:
     """Restore a backup into an empty data directory.
 
     Start Spanhouse afterwards. The command warns if the retention options would then delete restored data. With
@@ -87,7 +87,7 @@ def restore(configuration: Configuration, path: Path, only: str | None, skip_dam
         if only:
             _restore_settings(configuration, path)
             return
-        if not settings.embedded or configuration.origins["http"].source == "flag":
+        if not settings.embedded or configuration.names_server:
             raise CommandError(
                 "a full restore fills a new --data-dir for the embedded engine; a running Spanhouse or a ClickHouse "
                 "server takes --only settings"
@@ -98,7 +98,7 @@ def restore(configuration: Configuration, path: Path, only: str | None, skip_dam
     echo_line("Start Spanhouse with your configuration. Its retention options and size limit then apply to this data.")
 
 
-def _restore_settings(configuration: Configuration, path: Path) -> None:
+def _restore_settings(configuration: CommandConfiguration, path: Path) -> None:
     from spanhouse_storage.backup.archive import open_archive
 
     with open_archive(path) as archive:

@@ -12,7 +12,7 @@ from spanhouse_cli.running_server import find_server
 
 EXAMPLES = """
 spanhouse mcp
-spanhouse mcp --http 127.0.0.1:8080 --tenant shop
+spanhouse mcp --url https://spanhouse.example --tenant shop
 """
 
 

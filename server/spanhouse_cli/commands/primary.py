@@ -4,12 +4,12 @@ import time
 from typing import Any
 
 import click
-from spanhouse_server.configuration.loading import Configuration
 
 from spanhouse_cli.api import JSON_FLAG, Api
 from spanhouse_cli.errors import CommandError
 from spanhouse_cli.flags import GroupedCommand, with_configuration
 from spanhouse_cli.output import format_age, format_json, format_table
+from spanhouse_cli.server_url import CommandConfiguration
 
 _PATH = "/api/v1/primary"
 _HANDOVER_SECONDS = 40
@@ -23,10 +23,10 @@ spanhouse witness --config /etc/spanhouse.yaml --member tie --otlp-http 0.0.0.0:
 
 
 @click.command(cls=GroupedCommand, epilog="spanhouse primary\nspanhouse primary --to us-1")
-@with_configuration(only=("data_dir", "http"))
+@with_configuration(only=("data_dir", "http"), takes_url=True)
 @click.option("--to", "successor", metavar="NAME", help="Hand over to this member, and wait until it is the primary.")
 @JSON_FLAG
-def primary(configuration: Configuration, successor: str | None, as_json: bool) -> None:
+def primary(configuration: CommandConfiguration, successor: str | None, as_json: bool) -> None:
     """Show or change the instance that sends notifications.
 
     Exit code 1 means that there is no primary, or that the handover has failed.
@@ -42,7 +42,7 @@ def primary(configuration: Configuration, successor: str | None, as_json: bool) 
 
 @click.command(cls=GroupedCommand, epilog=WITNESS_EXAMPLES)
 @with_configuration(only=_WITNESS_OPTIONS)
-def witness(configuration: Configuration) -> None:
+def witness(configuration: CommandConfiguration) -> None:
     """Vote for a primary, without storing data.
 
     With a witness in a third place, two instances survive the loss of either. It answers at --otlp-http.

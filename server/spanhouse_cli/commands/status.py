@@ -7,13 +7,13 @@ from dataclasses import replace
 from typing import Any
 
 import click
-from spanhouse_server.configuration.loading import Configuration
 from spanhouse_server.configuration.sources import TOKEN_VARIABLE
 
 from spanhouse_cli.errors import CommandError
 from spanhouse_cli.flags import GroupedCommand, with_configuration
 from spanhouse_cli.output import format_age, format_json, format_table, format_time, humanize_size
 from spanhouse_cli.running_server import Server, find_server
+from spanhouse_cli.server_url import CommandConfiguration
 
 _ALL_TENANTS = (
     "ingest.spans.stored",
@@ -37,13 +37,14 @@ spanhouse status --data-dir ./traces
 
 
 @click.command(cls=GroupedCommand, epilog=EXAMPLES)
-@with_configuration(only=("data_dir", "http"))
+@with_configuration(only=("data_dir", "http"), takes_url=True)
 @click.option("--json", "as_json", is_flag=True, help="Print the response of the server.")
-def status(configuration: Configuration, as_json: bool) -> None:
+def status(configuration: CommandConfiguration, as_json: bool) -> None:
     """Show the status of a running Spanhouse.
 
-    Connects to --http if it is set, otherwise to the process that runs on --data-dir, otherwise to the default address.
-    Exit code 1 means that no server answers, that it is not ready, or that a whole shard of its cluster is down.
+    Connects to --url or --http if one is set, otherwise to the process that runs on --data-dir, otherwise to the
+    default address. Exit code 1 means that no server answers, that it is not ready, or that a whole shard of its
+    cluster is down.
     """
     server = find_server(configuration)
     ready = server.request("GET", "/readyz")[0] == 200
@@ -60,7 +61,7 @@ def status(configuration: Configuration, as_json: bool) -> None:
 def _read_status(server: Server) -> dict[str, Any]:
     # Health checks of an open server stay out of the audit log.
     code, body = replace(server, token="").request("GET", "/api/v1/status")
-    if code == 403 and server.certificate:
+    if code == 403 and server.url.startswith("https:"):
         return {"status": "only for clients with a certificate"}
     if code == 401 and server.token:
         code, body = server.request("GET", "/api/v1/status")

@@ -24,7 +24,7 @@ def users() -> None:
     """Manage users and their roles.
 
     The commands use the ClickHouse server of --store, otherwise --data-dir, whether Spanhouse runs on it or not. With
-    --http, they use that server and the token of an admin in SPANHOUSE_TOKEN.
+    --url, they use that server and the token of an admin in SPANHOUSE_TOKEN.
     """
 
 
@@ -116,8 +116,8 @@ def _echo_invitation(api: Api, answer: dict[str, str]) -> None:
 def _find_url(api: Api) -> str:
     """Return the address at which users open Spanhouse. A running server knows it better than the defaults."""
     settings = api.configuration.settings
-    if api.configuration.origins["http"].source == "flag":
-        return settings.public_url or api.find(api.configuration).url
+    if api.configuration.names_server:
+        return api.configuration.url or settings.public_url or api.find(api.configuration).url
     running = runtime_file.read(settings.data_dir / "spanhouse.json") or {}
     scheme = "https" if running.get("tls_cert", settings.tls_cert) else "http"
     address = Address.parse(running.get("http", str(settings.http))).reachable

@@ -6,13 +6,13 @@ from contextlib import contextmanager
 from typing import Any
 
 import click
-from spanhouse_server.configuration.loading import Configuration
 
 from spanhouse_cli.api import JSON_FLAG
 from spanhouse_cli.errors import CommandError
 from spanhouse_cli.flags import COMMON_STORE_OPTIONS, GroupedCommand, with_configuration
 from spanhouse_cli.output import echo_line, format_json
 from spanhouse_cli.store_tasks import STORE_OPTIONS, connect_for_task, report
+from spanhouse_cli.server_url import CommandConfiguration
 
 EXAMPLES = """
 spanhouse verify
@@ -26,7 +26,7 @@ spanhouse verify --repair --config spanhouse.yaml
 @click.option("--discard", is_flag=True, help="Repair, delete the damaged parts, and stop reporting them.")
 @click.option("--yes", is_flag=True, help="Do not ask for a confirmation.")
 @JSON_FLAG
-def verify(configuration: Configuration, repair: bool, discard: bool, yes: bool, as_json: bool) -> None:
+def verify(configuration: CommandConfiguration, repair: bool, discard: bool, yes: bool, as_json: bool) -> None:
     """Find damaged files of the store, and set them aside.
 
     The command compares all parts with their checksums, also while Spanhouse runs. Without --repair or --discard, exit
@@ -53,7 +53,7 @@ def verify(configuration: Configuration, repair: bool, discard: bool, yes: bool,
 
 
 @contextmanager
-def _connect(configuration: Configuration) -> Iterator[Callable[[str], Any]]:
+def _connect(configuration: CommandConfiguration) -> Iterator[Callable[[str], Any]]:
     """Provide a function that carries out an action, and returns the damage afterwards."""
     with connect_for_task(configuration) as api:
         if api:
