@@ -2,12 +2,10 @@
 
 import json
 from collections.abc import Iterator, Sequence
-from itertools import compress
 from typing import Any
 
 from anyio import to_thread
 from pydantic import Field
-from spanhouse_client.trace import Trace
 
 from spanhouse_query.mcp.arguments import Arguments
 from spanhouse_query.mcp.report import Report
@@ -20,11 +18,10 @@ from spanhouse_query.mcp.text import (
     instant,
     log_row,
     operation,
-    percent,
     quote,
 )
-from spanhouse_query.mcp.tools.outline import outline
 from spanhouse_query.mcp.tools.stacks import add_span_stacks, add_trace_stacks
+from spanhouse_query.traces.analysis.sentences import describe_findings
 from spanhouse_query.traces.analysis.trace_analysis import MAX_ITEMS
 from spanhouse_query.traces.calls import NO_CALL, Call, Calls
 from spanhouse_query.traces.extent import MAX_SPANS
@@ -32,6 +29,7 @@ from spanhouse_query.traces.stacks import STACKS_ATTRIBUTE
 
 _PART_LENGTH = 1000
 _MAX_LOGS = 200
+_MAX_INDENT = 20
 _SPANS_PER_OTHER_ROW = 4
 
 
@@ -43,7 +41,7 @@ class TraceArguments(Arguments):
 async def get_trace(source: Source, arguments: TraceArguments) -> Report:
     if arguments.span_id:
         return await _get_span(source, arguments.trace_id, arguments.span_id)
-    analysis = await source.get("trace_analysis", trace_id=arguments.trace_id, calls="true")
+    analysis = await source.get("trace_analysis", trace_id=arguments.trace_id, calls="true", outline="folded")
     trace_id, is_cut = analysis["trace_id"], analysis["meta"]["truncated"]
     columns = await source.get("trace", trace_id=trace_id, view="columns", limit=MAX_SPANS if is_cut else "")
     finding = f"Trace {trace_id} began at {instant(columns['start'][0], precise=True)}"
@@ -62,17 +60,13 @@ async def get_trace(source: Source, arguments: TraceArguments) -> Report:
     failures = (_failure_row(failure, calls, root_succeeded) for failure in analysis["failures"])
     report.add(f"Origins of failures{_limit_note(analysis, 'failures')}", failures)
     note = _limit_note(analysis, "repeated", "retries", "queued", "missing_parents")
-    report.add(f"Findings{note}", _findings(analysis))
+    report.add(f"Findings{note}", describe_findings(analysis, quote, _target))
     await add_trace_stacks(report, source, trace_id)
-    critical_ids = {segment["span_id"] for segment in analysis["critical_path"]}
-    failed_ids = set(compress(columns["id"], columns["failed"]))
-    rows, ranks = await to_thread.run_sync(
-        lambda: outline(Trace.of(trace_id, columns), failed_ids, critical_ids, calls)
-    )
+    rows = analysis["outline"]["rows"]
     report.add(
         "Outline (span_id, service, name, kind, start, duration)",
-        rows,
-        ranks=[rank / _SPANS_PER_OTHER_ROW for rank in ranks],
+        await to_thread.run_sync(lambda: [_outline_row(row, calls) for row in rows]),
+        ranks=[row["rank"] / _SPANS_PER_OTHER_ROW for row in rows],
         advice="find a span with search_traces",
     )
     await _add_logs(report, source, "Warning and error logs", trace_id=trace_id, q="severity >= warn")
@@ -151,21 +145,13 @@ def _target(row: Json) -> str:
     return operation(row) + call_details(Call("", row["peer"], row["statement"])) + route
 
 
-def _findings(analysis: Json) -> Iterator[str]:
-    for row in analysis["operations"][:3]:
-        if row["share"]:
-            yield f"{operation(row)} has {percent(row['share'])} of the critical path, {duration(row['critical_ns'])}"
-    for row in analysis["repeated"]:
-        calls = f"{row['calls']:,} times {'in sequence' if row['in_turn'] else 'in parallel'}"
-        yield f"{operation(row['parent'])} calls {_target(row)} {calls}, {duration(row['duration_ns'])}"
-    for row in analysis["retries"]:
-        yield f"{_target(row)} {'succeeded' if row['succeeded'] else 'failed'} after {len(row['spans'])} attempts"
-    for row in analysis["queued"]:
-        yield f"A message waited {duration(row['waited_ns'])} for {operation(row['consumer'])}"
-    for row in analysis["clock_skew"]:
-        yield f"The clocks of {quote(row['caller'])} and {quote(row['callee'])} differ by {duration(row['offset_ns'])}"
-    for row in analysis["missing_parents"]:
-        yield f"The parent of {operation(row['children'][0])} has not arrived"
+def _outline_row(row: Json, calls: Calls) -> str:
+    text = f"{row['span_id']} {operation(row)} {row['kind']} +{duration(row['offset_ns'])} "
+    text += f"{duration(row['duration_ns'])}{' FAILED' if row['failed'] else ''}"
+    text += call_details(calls.get(row["span_id"], NO_CALL))
+    if row["count"] > 1:
+        text += f" (the longest of {row['count']:,}, together {duration(row['total_ns'])})"
+    return " " * min(row["depth"], _MAX_INDENT) + text
 
 
 def _add_attributes(report: Report, title: str, attributes: Json) -> None:

@@ -13,6 +13,7 @@ from spanhouse_query.store_access.compute_budget import stops_at_deadline
 from spanhouse_query.store_access.reader import Meta
 from spanhouse_query.traces.analysis.clock_skew import ClockCorrection, ClockSkew, correct_clocks, list_corrections
 from spanhouse_query.traces.analysis.critical_path import find_critical_path
+from spanhouse_query.traces.analysis.outline import OutlineRow, list_rows
 from spanhouse_query.traces.analysis.path_analysis import OperationShare, ServiceShare, compute_shares, sum_by_service
 from spanhouse_query.traces.analysis.patterns import (
     find_failures,
@@ -21,6 +22,7 @@ from spanhouse_query.traces.analysis.patterns import (
     find_retries,
     is_sequential,
 )
+from spanhouse_query.traces.analysis.sentences import describe_findings
 from spanhouse_query.traces.analysis.tree import Span, SpanTree, read_tree
 from spanhouse_query.traces.calls import NO_CALL, Call, Calls, read_calls
 from spanhouse_query.traces.extent import MAX_SPANS, locate_trace
@@ -34,6 +36,9 @@ _MAX_PATH_LENGTH = 1_000
 class AnalysisParameters(TraceSpansParameters):
     calls: Literal["true", "false"] = Field(
         "false", description="true: add the status code, peer, statement and path of each span."
+    )
+    outline: Literal["false", "folded", "all"] = Field(
+        "false", description="folded: add the spans as rows, with one row for equal calls. all: with a row for each."
     )
 
 
@@ -132,10 +137,20 @@ class TraceFindings(BaseModel):
     clock_corrections: list[ClockCorrection] = Field(description="The corrections that follow from them.")
 
 
+class TraceOutline(BaseModel):
+    """A trace as lines for people to read."""
+
+    start: str = Field(description="Start of the trace, nanoseconds since 1970.")
+    errors: int = Field(description="Number of failed spans.")
+    rows: list[OutlineRow] = Field(description="Each before its children, which are sorted by start.")
+    findings: list[str] = Field(description="A sentence for each finding, except failures.")
+
+
 class TraceAnalysis(TraceFindings):
     """What explains the duration and the failures of a stored trace."""
 
     calls: list[CallGroup] | None = Field(description="Null without the parameter `calls`.")
+    outline: TraceOutline | None = Field(default=None, description="Null without the parameter `outline`.")
     meta: Meta
 
 
@@ -147,7 +162,20 @@ async def trace_analysis(context: RequestContext, parameters: AnalysisParameters
     analysis = await to_thread.run_sync(analyse_tree, tree, calls)
     groups = await to_thread.run_sync(group_calls, tree, calls) if parameters.calls == "true" else None
     meta = await context.reader.meta(truncated=extent.spans > MAX_SPANS)
-    return TraceAnalysis(trace_id=extent.trace_ids[0], **analysis, calls=groups, meta=meta)
+    answer = TraceAnalysis(trace_id=extent.trace_ids[0], **analysis, calls=groups, meta=meta)
+    if parameters.outline != "false":
+        answer.outline = await to_thread.run_sync(_outline, tree, calls, answer, parameters.outline == "folded")
+    return answer
+
+
+def _outline(original: SpanTree, calls: Calls, findings: TraceFindings, folds: bool) -> TraceOutline:
+    tree, _ = correct_clocks(original)
+    return TraceOutline(
+        start=str(tree.spans[0].start),
+        errors=sum(span.is_error for span in tree.spans),
+        rows=list_rows(tree, calls, {segment.span_id for segment in findings.critical_path}, folds=folds),
+        findings=list(describe_findings(findings.model_dump(exclude={"calls", "critical_path", "failures"}))),
+    )
 
 
 def analyse_tree(original: SpanTree, calls: Calls) -> dict[str, Any]:
