@@ -3,7 +3,7 @@
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import partial
-from typing import Any
+from typing import Any, Literal
 
 import orjson
 from anyio import to_thread
@@ -17,7 +17,7 @@ from spanhouse_query.documents import Document, DocumentId, Documents
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.middleware import MAX_BODY, SPLIT_DASHBOARD
 from spanhouse_query.http_api.parameters import LinkParameters, NoParameters, Parameters
-from spanhouse_query.http_api.problems import body_too_large, conflict, validation_problem
+from spanhouse_query.http_api.problems import body_too_large, conflict, invalid_parameter, validation_problem
 
 _SUMMARY = """id, toString(updated) AS updated, JSONExtractString(content, 'name') AS name,
     JSONExtractString(content, 'description') AS description, JSONLength(content, 'panels') AS panels"""
@@ -53,6 +53,9 @@ class ExportParameters(IdParameters, LinkParameters):
 
 class ReplaceParameters(IdParameters, CreateParameters):
     revision: int = Field(0, ge=0, description="The revision that was edited. 0 creates a dashboard with this id.")
+    overwrite: Literal["true", "false"] = Field(
+        "false", description="true: create the dashboard, or replace it whatever its revision is."
+    )
 
 
 class DashboardFile(RootModel[dict[str, Any]]):
@@ -108,6 +111,7 @@ class ImportPreview(Model):
     """What an import of a file would change."""
 
     notes: list[str] = Field(description="What would be left out or changed.")
+    dashboard: Dashboard = Field(description="What would be stored.")
 
 
 async def list_dashboards(dashboards: Dashboards, context: RequestContext, parameters: NoParameters) -> DashboardList:
@@ -141,8 +145,15 @@ async def replace_dashboard(
 ) -> DashboardAnswer:
     context.name_target(parameters.body.name)
     dashboards.check_editable(parameters.id)
-    content = _serialize(parameters.body)
-    return _answer(await dashboards.stored.replace(context.reader.tenant, parameters.id, parameters.revision, content))
+    tenant, revision, content = context.reader.tenant, parameters.revision, _serialize(parameters.body)
+    if revision and parameters.overwrite == "true":
+        raise invalid_parameter("overwrite", "overwrite=true replaces any revision, so leave out one of the two")
+    latest = await dashboards.stored.latest(tenant, parameters.id)
+    if _parse(latest) == parameters.body:
+        return _answer(latest)
+    if parameters.overwrite == "true" and latest.content:
+        revision = latest.revision
+    return _answer(await dashboards.stored.replace(tenant, parameters.id, revision, content))
 
 
 async def delete_dashboard(dashboards: Dashboards, context: RequestContext, parameters: IdParameters) -> Deleted:
@@ -172,7 +183,7 @@ async def preview_import(
 ) -> ImportPreview:
     dashboard, notes = await to_thread.run_sync(_read_file, parameters.body.root)
     _serialize(dashboard)  # fails where the import would
-    return ImportPreview(notes=notes)
+    return ImportPreview(notes=notes, dashboard=dashboard)
 
 
 def _read_file(file: dict[str, Any]) -> tuple[Dashboard, list[str]]:
@@ -195,11 +206,17 @@ def _serialize(dashboard: Dashboard) -> str:
     return content
 
 
-def _answer(document: Document) -> DashboardAnswer:
+def _parse(document: Document) -> Dashboard | None:
+    """Return the dashboard with today's defaults, or None if it is deleted or has a newer format."""
     try:
-        dashboard = Dashboard.model_validate_json(document.content)
+        return Dashboard.model_validate_json(document.content)
     except ValidationError:
-        raise conflict("a newer version of Spanhouse has saved this dashboard; upgrade this query service") from None
+        return None
+
+
+def _answer(document: Document) -> DashboardAnswer:
+    if (dashboard := _parse(document)) is None:
+        raise conflict("a newer version of Spanhouse has saved this dashboard; upgrade this query service")
     return DashboardAnswer(
         id=document.id, revision=document.revision, updated=str(document.updated), dashboard=dashboard
     )

@@ -57,6 +57,21 @@ def test_dashboard_is_created_replaced_and_deleted(client, clients):
     assert client.put(path, json={"name": "Again"}).json()["revision"] == 4
 
 
+def test_unchanged_content_succeeds_and_other_content_needs_the_revision_or_overwrite(client):
+    path, shop = f"{PATH}/shop", {"name": "Shop", "panels": PANELS}
+    created = client.put(f"{path}?overwrite=true", json=shop).json()
+    for query in ("", "?revision=1", "?revision=7", "?overwrite=true"):
+        assert client.put(path + query, json=shop).json() == created
+
+    statuses = [
+        client.put(path + q, json={"name": "a"}).status_code for q in ("", "?revision=7", "?revision=1&overwrite=true")
+    ]
+    assert statuses == [409, 409, 400]
+    assert client.put(f"{path}?overwrite=true", json={"name": "a"}).json()["revision"] == 2
+    client.delete(path)
+    assert client.put(f"{path}?overwrite=true", json={"name": "a"}).json()["revision"] == 4
+
+
 @pytest.mark.slow
 def test_repeated_save_succeeds_unless_another_one_came_between(client):
     path = f"{PATH}/{client.post(PATH, json={'name': 'Shop'}).json()['id']}"
