@@ -60,6 +60,19 @@ def test_exit_code_is_2_if_nothing_is_compared(diff, before, after, options, mes
     assert message in result.output
 
 
+def test_report_of_sides_without_a_common_request_lists_no_changes(diff):
+    sides = basket(2), [("GET /other", [USER])]
+    summary = (
+        "Nothing was compared, because the sides have no service and request in common. "
+        "The first has requests of shop, and the second of shop."
+    )
+    text, markdown = diff(*sides), diff(*sides, "--format=markdown")
+
+    assert (text.exit_code, text.stdout) == (2, f"{summary}\n")
+    assert (markdown.exit_code, markdown.stdout) == (2, f"### Spanhouse diff: no data\n\n`{summary}`\n")
+    assert {change["type"] for change in json.loads(diff(*sides, "--json").stdout)["changes"]} == {"new", "removed"}
+
+
 def test_one_recording_is_not_compared_with_itself(diff, tmp_path):
     diff(basket(1), basket(1))
     first, copy = tmp_path / "main.otlp", tmp_path / "copy.otlp"
