@@ -61,7 +61,7 @@ def path_of(collection: str, name: str) -> str:
 
 @contextmanager
 def connect(configuration: CommandConfiguration, *, may_create: bool) -> Iterator[Responder]:
-    """Provide the server at the URL or --http, or the one whose embedded engine has the data, or else answer in this process."""
+    """Provide the server that the user names, or the one whose engine has the data, or else answer in this process."""
     if configuration.names_server:
         yield find_server(configuration)
         return

@@ -3,6 +3,7 @@
 import functools
 import os
 from collections.abc import Callable, Collection, Iterable, Mapping
+from difflib import get_close_matches
 from pathlib import Path
 from typing import Any
 
@@ -26,6 +27,8 @@ COMMON_SERVER_OPTIONS = (
     *("otlp_grpc", "otlp_http", "access", "sender_access", "tls_cert", "tls_key"),
     *("retention_spans", "retention_logs", "max_data_size", "alerting_file", "log_level"),
 )
+# Less similar names mislead: `dashboards` and `shards` have 0.75.
+_MIN_SIMILARITY = 0.8
 
 
 def _show_full_help(ctx: click.Context, _flag: click.Parameter, is_set: bool) -> None:
@@ -35,13 +38,18 @@ def _show_full_help(ctx: click.Context, _flag: click.Parameter, is_set: bool) ->
         ctx.exit()
 
 
-_HELP_ALL = click.Option(
-    ["--help-all"], is_flag=True, is_eager=True, expose_value=False, callback=_show_full_help, help="Show all options."
+HELP_ALL = click.Option(
+    ["--help-all"],
+    is_flag=True,
+    is_eager=True,
+    expose_value=False,
+    callback=_show_full_help,
+    help="Show the full help.",
 )
 
 
-def _is_short_help(ctx: click.Context) -> bool:
-    return _HELP_ALL in ctx.command.params and not ctx.meta.get("help_all")
+def is_short_help(ctx: click.Context) -> bool:
+    return HELP_ALL in ctx.command.params and not ctx.meta.get("help_all")
 
 
 class GroupedCommand(click.Command):
@@ -58,12 +66,29 @@ class GroupedCommand(click.Command):
 
     def format_epilog(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         _write_examples(formatter, [self])
-        if _is_short_help(ctx):
+        if is_short_help(ctx):
             formatter.write(f"\nFor all options in detail, run `{ctx.command_path} --help-all`.")
 
 
 class CommandGroup(click.Group):
     """A group of click commands whose help ends with examples of all its commands."""
+
+    def resolve_command(
+        self, ctx: click.Context, args: list[str]
+    ) -> tuple[str | None, click.Command | None, list[str]]:
+        try:
+            return super().resolve_command(ctx, args)
+        except click.NoSuchCommand:
+            names = " or ".join(f"`{ctx.command_path} {name}`" for name in self.suggest(args[0].lower()))
+            listing = f"`{ctx.command_path} {'--help' if ctx.parent else '--help-all'}` lists all commands."
+            advice = f"Did you mean {names}?" if names else listing
+            raise click.UsageError(f"No such command {args[0]!r}. {advice}", ctx) from None
+
+    def suggest(self, word: str) -> list[str]:
+        """Return the commands that begin with a word, or of which it is a misspelling."""
+        similar = get_close_matches(word, self.commands, cutoff=_MIN_SIMILARITY)
+        others = [name for name in self.commands if name.startswith(word) or sorted(name) == sorted(word)]
+        return list(dict.fromkeys([*similar, *others]))[:3] if word else []
 
     def format_epilog(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         _write_examples(formatter, self.commands.values())
@@ -93,9 +118,17 @@ class OptionFlag(click.Option):
     def get_help_record(self, ctx: click.Context) -> tuple[str, str] | None:
         # Not `hidden`, because the shell does not complete hidden flags.
         record = super().get_help_record(ctx)
-        if record and _is_short_help(ctx):
+        if record and is_short_help(ctx):
             return (record[0], self.summary) if self.is_common else None
         return record
+
+
+def with_time_range(function: Callable[..., None]) -> Callable[..., None]:
+    """Add the flags `--from`, `--to` and `--environment`."""
+    start = click.option("--from", "from_", metavar="TIME", help="Start of the time range.  [default: now-1h]")
+    end = click.option("--to", metavar="TIME", help="End of the time range.  [default: now]")
+    environment = click.option("--environment", metavar="NAME", help="Only this environment.  [default: all]")
+    return start(end(environment(function)))
 
 
 def with_configuration(
@@ -126,12 +159,14 @@ def with_configuration(
                 configurations = [load(flags | variant, config, option_variables()) for variant in variants or [{}]]
             except ConfigurationError as error:
                 raise InvalidConfiguration(f"invalid configuration\n\n{error}") from error
-            return function(*(CommandConfiguration(c.settings, c.origins, c.file, url) for c in configurations), **values)
+            return function(
+                *(CommandConfiguration(c.settings, c.origins, c.file, url) for c in configurations), **values
+            )
 
         parameters = [
             OptionFlag(OPTIONS[name], is_common=name in common, is_repeatable=name == repeatable) for name in names
         ]
-        help_flags = [_HELP_ALL] if common else []
+        help_flags = [HELP_ALL] if common else []
         if takes_url:
             click.option("--url", metavar="URL", help=_URL_HELP)(command)
         own_parameters = getattr(command, "__click_params__", [])

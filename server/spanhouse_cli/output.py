@@ -28,6 +28,18 @@ def echo_hints(hints: Iterable[Mapping[str, Any]]) -> None:
             echo_line(line, err=True)
 
 
+def echo_meta(meta: Mapping[str, Any]) -> None:
+    """Print to standard error what an answer lacks or estimates, and its hints."""
+    notes = list(meta.get("warnings") or [])
+    if meta.get("sampling"):
+        notes.append("Spans were sampled, so counts and sums are extrapolated.")
+    if meta.get("damage"):
+        notes.append(meta["damage"]["message"])
+    for note in notes:
+        echo_line(note, err=True)
+    echo_hints(meta.get("hints") or [])
+
+
 def format_table(rows: Sequence[Sequence[str]]) -> str:
     """Return rows of text as a table with aligned columns. Control characters are escaped."""
     rows = [[escape_control_characters(cell) for cell in row] for row in rows]

@@ -45,7 +45,7 @@ def test_every_command_is_listed_under_exactly_one_task():
     defined = {value for module in modules for value in vars(module).values() if isinstance(value, click.Command)}
     subcommands = {command for path, command in commands_below(main) if len(path) > 1}
 
-    sections = help_text("").partition("Get started:\n")[2]
+    sections = help_text("", "--help-all").partition("Get started:\n")[2]
     names = re.findall(r"^  ([a-z-]+)", sections, re.MULTILINE)
 
     assert names[:2] == ["up", "demo"]
@@ -53,9 +53,40 @@ def test_every_command_is_listed_under_exactly_one_task():
 
 
 def test_descriptions_of_commands_are_complete_and_fit_one_line():
-    descriptions = re.findall(r"^  [a-z][a-z-]+  +(.+)", help_text(""), re.MULTILINE)
+    descriptions = re.findall(r"^  [a-z][a-z-]+  +(.+)", help_text("", "--help-all"), re.MULTILINE)
     assert len(descriptions) == len(main.commands)
     assert [text for text in descriptions if not re.search(r"[^.]\.$", text)] == []
+
+
+def test_common_commands_fit_one_screen():
+    text = help_text("")
+    assert len(text.splitlines()) <= 24
+    assert {"up", "services", "traces", "trace", "logs"} <= set(re.findall(r"^  ([a-z]+)  ", text, re.MULTILINE))
+    assert "`spanhouse --help-all`" in text
+
+
+@pytest.mark.parametrize(
+    ("arguments", "advice"),
+    [
+        ("stauts", "Did you mean `spanhouse status`?"),
+        ("lgos", "Did you mean `spanhouse logs`?"),
+        ("dashboard", "Did you mean `spanhouse dashboards`?"),
+        ("Serv", "Did you mean `spanhouse services`?"),
+        ("tail", "Did you mean `spanhouse logs --follow`?"),
+        ("users lsit", "Did you mean `spanhouse users list`?"),
+        ("boards", "`spanhouse --help-all` lists all commands."),
+        ("servers-of", "`spanhouse --help-all` lists all commands."),
+        ("users reset", "`spanhouse users --help` lists all commands."),
+    ],
+)
+def test_only_likely_commands_are_suggested(arguments, advice):
+    result = CliRunner().invoke(main, arguments.split(), prog_name="spanhouse")
+    assert (result.exit_code, result.output.endswith(f"'. {advice}\n")) == (2, True)
+
+
+def test_query_with_a_statement_points_to_sql():
+    result = CliRunner().invoke(main, ["query", "select 1"])
+    assert (result.exit_code, "`spanhouse sql`" in result.output) == (2, True)
 
 
 def test_help_of_every_command_has_at_most_80_lines():

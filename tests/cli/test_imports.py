@@ -3,27 +3,43 @@
 import os
 import subprocess
 import sys
+import time
 
 import pytest
 
 from tests.support.command import running_server
+from tests.support.polling import eventually
+from tests.support.spans import request, span
 
 pytestmark = pytest.mark.slow
 
 SERVER_MODULES = {"spanhouse_server.server", "spanhouse_query", "spanhouse_collector", "spanhouse_alerting", "pydantic"}
 ENGINE_MODULES = {"spanhouse_storage", "clickhouse_connect", "chdb", "numpy"}
 SIGN_IN_MODULES = {"authlib", "joserfc"}
+TRACE_ID = "4bf92f3577b34da6a3ce929d0e0e4736"
 ON_DEMAND_MODULES = {"httpx2", *SIGN_IN_MODULES}
 
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
     with running_server("up", tmp_path_factory.mktemp("imports") / "data", "--no-self-tracing") as server:
+        server.export(request({"web": [span(trace_id=bytes.fromhex(TRACE_ID), start=time.time_ns())]}))
+        eventually(lambda: server.get(f"/api/v1/traces/{TRACE_ID}")[0] == 200)
         yield server
 
 
 @pytest.mark.parametrize(
-    "arguments", [["status"], ["logs", "--tenant=shop"], ["alerts", "list"], ["analyze"]], ids=" ".join
+    "arguments",
+    [
+        ["status"],
+        ["logs", "--tenant=shop"],
+        ["alerts", "list"],
+        ["analyze"],
+        ["services"],
+        ["traces"],
+        ["trace", TRACE_ID],
+    ],
+    ids=" ".join,
 )
 def test_client_imports_neither_the_server_nor_the_engine(server, arguments):
     command = [sys.executable, "-X", "importtime", "-m", "spanhouse_cli", *arguments, f"--data-dir={server.data_dir}"]
@@ -31,7 +47,7 @@ def test_client_imports_neither_the_server_nor_the_engine(server, arguments):
     imports = {line.split()[-1] for line in output.splitlines() if line.startswith("import time:")}
 
     assert "click" in imports
-    assert imports & (SERVER_MODULES | ENGINE_MODULES | SIGN_IN_MODULES) == set()
+    assert imports & (SERVER_MODULES | ENGINE_MODULES | SIGN_IN_MODULES | {"rich"}) == set()
 
 
 def test_server_that_calls_nobody_imports_no_http_client(tmp_path):

@@ -77,7 +77,7 @@ def team(tls):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "command", ["analyze", "logs", "explain", "status", "primary", "nodes", "alerts list", "users list", "audit list"]
+    "command", ["services", "traces", "analyze", "logs", "explain", "status", "primary", "alerts list", "users list"]
 )
 def test_commands_reach_a_server_with_https_a_prefix_and_a_token(team, command):
     url, environment = team["SPANHOUSE_URL"], team | {"SPANHOUSE_URL": ""}

@@ -53,6 +53,14 @@ def test_explain_names_the_failing_service(reader):
     assert "payment fails" in reader.run(latest_change)
 
 
+def test_commands_lead_to_a_failed_trace(reader):
+    services, traces, trace = Guide("docs/guides/terminal.md").commands()
+
+    assert "payment" in reader.run(services)
+    trace_id = reader.run(traces).splitlines()[-1].split()[1]
+    assert "FAILED POST /pay" in reader.run(trace.replace("4bf92f35", trace_id[:8]))
+
+
 def test_map_has_the_calls(reader):
     edges = reader.run_json(Guide("docs/guides/service-map.md").blocks[0])["edges"]
 

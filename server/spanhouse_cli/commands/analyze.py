@@ -7,8 +7,8 @@ import click
 from spanhouse_runtime.units import humanize_measure
 
 from spanhouse_cli.api import JSON_FLAG, Api, with_api
-from spanhouse_cli.flags import GroupedCommand
-from spanhouse_cli.output import echo_hints, echo_line, format_json, format_table, format_time
+from spanhouse_cli.flags import GroupedCommand, with_time_range
+from spanhouse_cli.output import echo_line, echo_meta, format_json, format_table
 
 EXAMPLES = """
 spanhouse analyze --group-by root.tenant.id --measure 'sum(duration)' 'kind = client'
@@ -29,10 +29,8 @@ spanhouse analyze --signal logs --measure 'distinct(user.id)' 'severity >= error
     help="count, rate, error_ratio, distinct(NAME), or sum, avg, min, max or a percentile of duration, own_time or an "
     "attribute, such as p99(duration). Can be repeated.  [default: count]",
 )
-@click.option("--from", "from_", metavar="TIME", help="Start of the time range.  [default: now-1h]")
-@click.option("--to", metavar="TIME", help="End of the time range.  [default: now]")
+@with_time_range
 @click.option("--service", metavar="NAME", help="Only spans or records of this service.")
-@click.option("--environment", metavar="NAME", help="Only this environment.  [default: all]")
 @click.option("--spans", type=click.Choice(["all", "entry"]), help="All spans, or only requests.  [default: all]")
 @click.option("--traces", metavar="FILTER", help="Only log records of traces that match this filter on spans.")
 @click.option("--sort", metavar="MEASURE", help="The measure that orders the groups.  [default: the first]")
@@ -55,7 +53,7 @@ def analyze(
     click.echo(format_json(answer) if as_json else format_table(list(_rows(answer))))
     for note in _notes(answer):
         echo_line(note, err=True)
-    echo_hints(answer["meta"].get("hints") or [])
+    echo_meta(answer["meta"])
 
 
 def _rows(answer: Mapping[str, Any]) -> Iterator[list[str]]:
@@ -78,16 +76,9 @@ def _rows(answer: Mapping[str, Any]) -> Iterator[list[str]]:
 
 
 def _notes(answer: Mapping[str, Any]) -> Iterator[str]:
-    meta = answer["meta"]
     if answer["other"]:
         yield f"Groups in the row (other): {answer['other_groups']:,}. Raise --limit to see more."
     if min_people := answer.get("min_people"):
         yield f"Groups of fewer than {min_people} people are withheld, also from the total."
     if estimates := [measure["name"] for measure in answer["measures"] if measure["is_estimate"]]:
         yield f"Estimated: {', '.join(estimates)}."
-    if meta.get("sampling"):
-        yield "Spans were sampled, so counts and sums are extrapolated."
-    if meta.get("kept_from"):
-        yield f"Data from before {format_time(meta['kept_from'])} has expired."
-    if meta.get("damage"):
-        yield meta["damage"]["message"]

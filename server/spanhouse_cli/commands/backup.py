@@ -10,8 +10,8 @@ from spanhouse_cli.api import Api
 from spanhouse_cli.errors import CommandError
 from spanhouse_cli.flags import COMMON_STORE_OPTIONS, GroupedCommand, with_configuration
 from spanhouse_cli.output import echo_line, format_time, humanize_size
-from spanhouse_cli.store_tasks import STORE_OPTIONS, connect_for_task, report, reporting_errors
 from spanhouse_cli.server_url import CommandConfiguration
+from spanhouse_cli.store_tasks import STORE_OPTIONS, connect_for_task, report, reporting_errors
 
 BACKUP_EXAMPLES = """
 spanhouse backup /backup/spanhouse.zip

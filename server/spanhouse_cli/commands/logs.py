@@ -10,7 +10,7 @@ from urllib.parse import quote
 import click
 
 from spanhouse_cli.api import Api, with_api
-from spanhouse_cli.flags import GroupedCommand
+from spanhouse_cli.flags import GroupedCommand, with_time_range
 from spanhouse_cli.output import echo_hints, echo_line, format_time
 
 EXAMPLES = """
@@ -32,9 +32,7 @@ type Record = Mapping[str, Any]
 @with_api
 @click.argument("words", metavar="[FILTER]...", nargs=-1)
 @click.option("--service", metavar="NAME", help="Only records of this service.")
-@click.option("--environment", metavar="NAME", help="Only this environment.  [default: all]")
-@click.option("--from", "from_", metavar="TIME", help="Start of the time range.  [default: now-1h]")
-@click.option("--to", metavar="TIME", help="End of the time range.  [default: now]")
+@with_time_range
 @click.option("--traces", metavar="FILTER", help="Only records of traces that match this filter on spans.")
 @click.option("--trace", metavar="ID", help="The records of this trace from its start, with corrected clocks.")
 @click.option(

@@ -58,7 +58,16 @@ def collector(configuration: Configuration) -> None:
     server.run(server.COLLECTOR, configuration.settings)
 
 
+def _refuse_statement(ctx: click.Context, _argument: click.Parameter, words: tuple[str, ...]) -> None:
+    if words and not ctx.resilient_parsing:
+        raise click.UsageError(
+            "`spanhouse query` starts a query service, and takes no statement. Run SQL with `spanhouse sql`, or search "
+            "with `spanhouse traces` or `spanhouse logs`."
+        )
+
+
 @click.command(cls=GroupedCommand, epilog=QUERY_EXAMPLES)
+@click.argument("statement", nargs=-1, metavar="", expose_value=False, callback=_refuse_statement)
 @with_configuration(exclude=(*options_in(INGEST), *_COLLECTOR_ONLY, *_UP_ONLY), common=COMMON_SERVER_OPTIONS)
 def query(configuration: Configuration) -> None:
     """Answer queries from a ClickHouse server.

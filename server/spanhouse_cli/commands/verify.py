@@ -11,8 +11,8 @@ from spanhouse_cli.api import JSON_FLAG
 from spanhouse_cli.errors import CommandError
 from spanhouse_cli.flags import COMMON_STORE_OPTIONS, GroupedCommand, with_configuration
 from spanhouse_cli.output import echo_line, format_json
-from spanhouse_cli.store_tasks import STORE_OPTIONS, connect_for_task, report
 from spanhouse_cli.server_url import CommandConfiguration
+from spanhouse_cli.store_tasks import STORE_OPTIONS, connect_for_task, report
 
 EXAMPLES = """
 spanhouse verify
