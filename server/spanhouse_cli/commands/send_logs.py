@@ -12,13 +12,13 @@ from spanhouse_server.configuration.loading import Configuration
 from spanhouse_server.process_tuning import raise_file_limit
 
 from spanhouse_cli.errors import CommandError
-from spanhouse_cli.file_follower import COMPRESSED_SUFFIXES, FileFollower, expand_patterns
 from spanhouse_cli.flags import GroupedCommand, with_configuration
-from spanhouse_cli.line_forwarder import LineForwarder
 from spanhouse_cli.line_positions import PositionStore, default_directory
-from spanhouse_cli.line_sender import LineSender, report
 from spanhouse_cli.line_sources import CHUNK_BYTES, FLUSH_SECONDS, LineSource
 from spanhouse_cli.running_server import find_collector
+lazy from spanhouse_cli.file_follower import COMPRESSED_SUFFIXES, FileFollower, expand_patterns
+lazy from spanhouse_cli.line_forwarder import LineForwarder
+lazy from spanhouse_cli.line_sender import LineSender, report
 
 EXAMPLES = """
 journalctl --follow --all --output json | spanhouse send-logs

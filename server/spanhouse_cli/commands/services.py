@@ -51,7 +51,7 @@ def _format_row(service: Mapping[str, Any]) -> list[str | Cell]:
     marks, has_requests = service["marks"], service["requests"] > 0
     return [
         service["service"],
-        Cell(", ".join(marks), _STYLES.get(marks[0], "")) if marks else Cell("ok", "green"),
+        Cell(", ".join(marks), _STYLES.get(marks[0], "")) if marks else "-",
         f"{service['requests']:,}",
         humanize_measure(service["error_ratio"] if has_requests else None, "ratio"),
         *(humanize_duration(service["latency_ns"][name] if has_requests else None) for name in _PERCENTILES),
