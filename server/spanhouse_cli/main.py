@@ -18,6 +18,7 @@ from spanhouse_cli.commands.delete import delete
 from spanhouse_cli.commands.demo import demo
 from spanhouse_cli.commands.diff import diff
 from spanhouse_cli.commands.explain import explain
+from spanhouse_cli.commands.export import export
 from spanhouse_cli.commands.keys import keys
 from spanhouse_cli.commands.logs import logs
 from spanhouse_cli.commands.mcp import mcp
@@ -29,6 +30,7 @@ from spanhouse_cli.commands.send_logs import send_logs
 from spanhouse_cli.commands.servers import collector, query, up
 from spanhouse_cli.commands.services import services
 from spanhouse_cli.commands.shards import shards
+from spanhouse_cli.commands.sql import sql
 from spanhouse_cli.commands.status import status
 from spanhouse_cli.commands.tokens import tokens
 from spanhouse_cli.commands.trace import trace
@@ -42,7 +44,7 @@ from spanhouse_cli.flags import HELP_ALL, CommandGroup, is_short_help
 COMMANDS_BY_TASK = {
     "Get started": (up, demo, status, config),
     "Send data": (send_logs, agent),
-    "Read data": (services, traces, trace, logs, analyze),
+    "Read data": (services, traces, trace, logs, analyze, sql, export),
     "Investigate": (explain, diff, mcp),
     "Monitor": (alerts, checks, nodes, dashboards),
     "Manage access": (users, tokens, keys, audit, compliance),

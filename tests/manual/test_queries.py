@@ -137,3 +137,13 @@ def test_weekly_report_has_the_growing_disk(reader):
 
     (insights,) = [section for section in report["sections"] if section["title"] == "Insights"]
     assert "/data on db runs out of disk space" in insights["entries"][0]["title"]
+
+
+def test_statements_and_exports_of_the_guide_work(reader):
+    first, _, by_request, by_version, parquet, otlp, send = Guide("docs/guides/sql.md").blocks
+
+    assert reader.run(first).splitlines()[1].split() == ["POST", "/order", "9"]
+    assert reader.run(by_request).split() == ["service", "name", "warnings"]
+    assert reader.run(by_version).split() == ["version", "type", "count()"]
+    reader.run(f"{parquet}{otlp}{send}")
+    assert {"spans.parquet", "logs.parquet", "spans.jsonl"} <= {file.name for file in reader.directory.iterdir()}

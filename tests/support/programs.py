@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-_BASIC_TOOLS = "awk cat cp date env gzip ln make mkdir rm sed sh sleep sync tail tar touch uname"
+_BASIC_TOOLS = "awk cat cp date env gzip ln make mkdir rm sed sh sleep split sync tail tar touch uname"
 NOT_INSTALLED = ": not installed (.ci/install names the packages)"  # follows the name of a program
 
 # Processes that the test session starts inherit the reduced PATH, so the original is in a variable of its own.

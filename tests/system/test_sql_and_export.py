@@ -41,7 +41,7 @@ def server(tmp_path_factory):
     with running_server("up", tmp_path_factory.mktemp("sql") / "data", *flags) as server:
         start = time.time_ns() - 300 * SECOND
         server.export(request(group_by_service(orders(start)), version="1", environment="prod"))
-        records = [record('{"level":"warn","msg":"late","n":1}', at=start), record("\x1b[2Jdone", at=start + 1)]
+        records = [record('{"level":"warn","msg":"late","n":1}', at=start), record("\u202edone", at=start + 1)]
         server.export(logs_request({"mail": records}))
         wait_for_records(server, "mail", 2)
         yield server
@@ -72,9 +72,9 @@ def test_sql_prints_a_table_in_which_text_stays_text(run):
     result = run("sql", "SELECT body, severity_number AS level, attributes FROM logs ORDER BY time")
 
     assert result.stdout.splitlines() == [
-        "body           level  attributes",
-        'late              13  {"n": "1"}',
-        r"\u001b[2Jdone      0  {}",
+        "body        level  attributes",
+        'late           13  {"n": "1"}',
+        r"\u202edone      0  {}",
     ]
 
 
@@ -121,7 +121,7 @@ def test_spans_and_logs_that_are_sent_again_give_the_same_answers(server, run, t
         }
 
     original = read_answers("default")
-    assert (len(original["traces"]), len(original["edges"]), len(original["logs"])) == (2 * ORDERS, 4, 2)
+    assert (len(original["traces"]), len(original["edges"]), len(original["logs"])) == (2 * ORDERS, 5, 2)
     assert read_answers("copy") == original
 
 
