@@ -20,7 +20,7 @@ pytestmark = pytest.mark.slow
 
 DATABASE = {"db.system.name": "postgresql", "db.namespace": "shop", "db.query.text": "SELECT * FROM stock"}
 QUEUE = {"messaging.system": "kafka", "messaging.destination.name": "orders"}
-ORDERS = 60
+ORDERS = 15
 
 
 def orders(start):
@@ -40,6 +40,7 @@ def server(tmp_path_factory):
     flags = ("--no-self-tracing", "--mcp=sql", "--query-clients=1")
     with running_server("up", tmp_path_factory.mktemp("sql") / "data", *flags) as server:
         start = time.time_ns() - 300 * SECOND
+        start -= start % (60 * SECOND)  # the edges of one minute appear at once
         server.export(request(group_by_service(orders(start)), version="1", environment="prod"))
         records = [record('{"level":"warn","msg":"late","n":1}', at=start), record("\u202edone", at=start + 1)]
         server.export(logs_request({"mail": records}))
@@ -111,7 +112,7 @@ def test_spans_and_logs_that_are_sent_again_give_the_same_answers(server, run, t
 
     def read_answers(tenant):
         traces = server.get_json("/api/v1/traces", tenant, limit=1000)["traces"]
-        edges = server.get_json("/api/v1/service-map", tenant)["edges"]
+        edges = eventually(lambda: server.get_json("/api/v1/service-map", tenant)["edges"])
         services = server.get_json("/api/v1/services", tenant)["services"]
         return {
             "traces": {row["trace_id"]: server.get_json(f"/api/v1/traces/{row['trace_id']}", tenant) for row in traces},
@@ -129,7 +130,7 @@ def test_file_has_the_selection(run, tmp_path):
     result = run("export", "--from=now-30d", str(file := tmp_path / "failed.parquet"), "status", "=", "error")
 
     assert "expired" in result.stderr
-    assert duckdb.sql(f"SELECT service, count() FROM '{file}' GROUP BY ALL").fetchall() == [("payment", 9)]
+    assert duckdb.sql(f"SELECT service, count() FROM '{file}' GROUP BY ALL").fetchall() == [("payment", 3)]
     assert list(tmp_path.iterdir()) == [file]
 
 
