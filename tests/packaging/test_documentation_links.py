@@ -7,10 +7,12 @@ from collections import Counter
 from pathlib import Path
 
 import pytest
+from spanhouse_query.http_api.tags import TAGS
 
 from tests.packaging.conftest import ROOT
 
 DOCS = ROOT / "docs"
+API_PAGES = {DOCS / f"reference/api/{tag.lower().replace(' ', '-')}.md" for tag in TAGS}
 BUILD_OUTPUT = {"build", "dist", "htmlcov", "native/target", "query/spanhouse_query/static"}
 # A path from the root of the repository, or one that climbs to it. Paths within URLs belong to other projects.
 REFERENCE = re.compile(r"(?<![\w/.-])(?:\.\./)*((?:docs/[\w/.-]*\w|\w+/README\.md)(?:#[\w-]+)?)")
@@ -58,6 +60,8 @@ def exists(link):
     if re.fullmatch(r"docs/adr/\d+", path):
         return any(ROOT.glob(f"{path}-*.md"))
     target = ROOT / path
+    if target in {*API_PAGES, DOCS / "reference/api"}:
+        return not anchor
     return target.exists() and (not anchor or anchor in anchors(target))
 
 
@@ -77,9 +81,8 @@ def test_references_in_all_files_lead_to_existing_files_and_headings():
 @pytest.mark.slow
 def test_index_lists_every_page():
     index, decisions = DOCS / "README.md", set(DOCS.glob("adr/*.md"))
-    api_pages = set(DOCS.glob("reference/api/*.md"))
-    assert api_pages <= linked_files(DOCS / "reference/api.md")
-    assert set(DOCS.rglob("*.md")) - decisions - api_pages - linked_files(index) == {index}
+    assert API_PAGES <= linked_files(DOCS / "reference/api.md")
+    assert set(DOCS.rglob("*.md")) - decisions - linked_files(index) == {index}
     assert decisions <= linked_files(DOCS / "internals/architecture.md")
 
 
@@ -93,5 +96,5 @@ def test_no_two_pages_share_a_title():
     headings = [page.read_text("utf-8").partition("\n")[0] for page in DOCS.rglob("*.md")]
     labels = re.findall(r"^- \[(.*?)\]", (DOCS / "README.md").read_text("utf-8"), re.MULTILINE)
     for titles in (headings, labels):
-        assert len(titles) > 100
+        assert len(titles) > 50
         assert [title for title in titles if titles.count(title) > 1] == []

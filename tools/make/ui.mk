@@ -12,7 +12,7 @@ api-types: $(TOOLS) ## Generate the API types of the web UI from the OpenAPI doc
 	$(GENERATE_API_TYPES)
 
 .PHONY: api-reference
-api-reference: $(TOOLS) ## Generate the API reference of the manual, with the responses of a real server
+api-reference: $(TOOLS) ## Record the OpenAPI document and the examples of the API reference from a real server
 	$(BIN)/python -m tests.manual.api_reference
 
 .PHONY: node-modules

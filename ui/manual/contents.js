@@ -2,19 +2,22 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
+import { readApiPages } from "./api-pages.js";
 import { markdown, plainText } from "./markdown.js";
-import { INDEX, REPOSITORY, htmlPath, isExternal, resolveLink } from "./paths.js";
+import { API_PAGES, INDEX, REPOSITORY, htmlPath, isExternal, resolveLink } from "./paths.js";
 
 /** Return the index, followed by each Markdown file that a reader can reach from it by links. */
 export function readPages() {
   const pages = [];
+  const apiPages = readApiPages();
+  const exists = (path) => apiPages.has(path) || existsSync(join(REPOSITORY, path));
   const paths = new Set([INDEX]);
   for (const path of paths) {
-    const text = readFileSync(join(REPOSITORY, path), "utf-8");
+    const text = apiPages.get(path) ?? readFileSync(join(REPOSITORY, path), "utf-8");
     const sections = splitIntoSections(path, text);
     pages.push({ path, text, sections, title: sections[0]?.heading ?? path });
     for (const link of sections.flatMap(({ links }) => links)) {
-      if (link.path.endsWith(".md") && existsSync(join(REPOSITORY, link.path))) paths.add(link.path);
+      if (link.path.endsWith(".md") && exists(link.path)) paths.add(link.path);
     }
   }
   return pages;
@@ -39,7 +42,7 @@ function splitIntoSections(path, text) {
 
 /** The ids and names in recorded responses would only distract the search. */
 function isRecording(path, token) {
-  return path.startsWith("docs/reference/api/") && token.type === "fence";
+  return path.startsWith(API_PAGES) && token.type === "fence";
 }
 
 function* relativeLinks(path, tokens) {

@@ -5,6 +5,8 @@ import { posix } from "node:path";
 export const REPOSITORY = "..";
 export const OUTPUT = "../query/spanhouse_query/static/manual";
 export const INDEX = "docs/README.md";
+/** The directory of the pages that exist only in the site. */
+export const API_PAGES = "docs/reference/api/";
 
 export const isExternal = (href) => /^[a-z]+:/.test(href);
 

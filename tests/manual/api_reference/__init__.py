@@ -1,1 +1,1 @@
-"""Generates the API reference from the OpenAPI document and the responses of a real server."""
+"""Records the OpenAPI document and the responses of a real server, from which the manual builds the API reference."""

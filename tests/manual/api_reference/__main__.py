@@ -1,14 +1,14 @@
-"""Write the pages of the API reference: `make api-reference`."""
+"""Write the files from which the manual builds the API reference: `make api-reference`."""
 
+import json
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from tests.manual.api_reference.pages import DIRECTORY, render_pages
+from tests.manual.api_reference.document import DOCUMENT_FILE, EXAMPLES_FILE
+from tests.manual.api_reference.examples import format_examples
 from tests.manual.api_reference.recording import record
 
 with TemporaryDirectory() as directory:
-    pages = render_pages(*record(Path(directory)))
-for page in DIRECTORY.glob("*.md"):
-    page.unlink()
-for name, text in pages.items():
-    (DIRECTORY / name).write_text(text, "utf-8")
+    document, examples = record(Path(directory))
+for file, content in ((DOCUMENT_FILE, document), (EXAMPLES_FILE, format_examples(document, examples))):
+    file.write_text(json.dumps(content, indent=1, ensure_ascii=False) + "\n", "utf-8")

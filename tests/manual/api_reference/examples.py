@@ -3,6 +3,7 @@
 import json
 import shlex
 
+from tests.manual.api_reference.document import find_operation, list_operations
 from tests.manual.api_reference.recording import URL
 
 _WIDTH = 90
@@ -12,7 +13,17 @@ _MAX_LINES = 36
 _MAX_SCALARS = 4
 
 
-def format_example(example, *, needs_token):
+def format_examples(document, examples):
+    """Return the lines of Markdown for the last example of each operation, by its method and route."""
+    operations, lines = list_operations(document), {}
+    for example in examples:
+        key = find_operation(document, example.method, example.target)
+        needs_token = operations[key].get("description") == "Roles: admin."
+        lines[" ".join(key)] = _format_example(example, needs_token=needs_token).split("\n")
+    return lines
+
+
+def _format_example(example, *, needs_token):
     words = ["curl", *(["-X", example.method] if example.method != "GET" else []), shlex.quote(URL + example.target)]
     options = ['-H "Authorization: Bearer $SPANHOUSE_TOKEN"'] if needs_token else []
     if example.method not in ("GET", "DELETE"):

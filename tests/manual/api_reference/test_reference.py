@@ -1,18 +1,19 @@
-"""The generated API reference is complete and current, and each of its examples succeeds and shows data."""
+"""The API reference is complete and current, and each of its examples succeeds and shows data."""
 
 import json
 import re
 
 import pytest
 
-from tests.manual.api_reference.pages import (
-    DIRECTORY,
+from tests.manual.api_reference.document import (
+    DOCUMENT_FILE,
+    EXAMPLES_FILE,
     find_operation,
     find_schemas,
     list_operations,
-    render_pages,
     success_of,
 )
+from tests.manual.api_reference.examples import format_examples
 from tests.manual.api_reference.recording import record
 
 pytestmark = [pytest.mark.slow, pytest.mark.enumerates]
@@ -33,11 +34,6 @@ def recording(tmp_path_factory):
     return record(tmp_path_factory.mktemp("reference"))
 
 
-def without_examples(text):
-    """Ids and times differ in each recording."""
-    return re.sub("```.*?```", "", text, flags=re.DOTALL)
-
-
 def find_main_list(example):
     """Return the first list of a response, or None if it has none or describes a single object."""
     if not example.response.startswith("{"):
@@ -51,12 +47,14 @@ def find_main_list(example):
     return next((items for name, items in lists.items() if name not in SECONDARY_LISTS | PROBLEM_LISTS), None)
 
 
-def test_pages_are_current(recording):
-    expected = {name: without_examples(text) for name, text in render_pages(*recording).items()}
-    actual = {page.name: without_examples(page.read_text("utf-8")) for page in DIRECTORY.glob("*.md")}
+def test_saved_files_are_current(recording):
+    document, examples = recording
+    saved_document, saved_examples = (json.loads(file.read_text("utf-8")) for file in (DOCUMENT_FILE, EXAMPLES_FILE))
 
-    outdated = [name for name in expected | actual if actual.get(name) != expected.get(name)]
-    assert outdated == [], "run `make api-reference`"
+    # Each release changes the version, and each recording the ids and times.
+    is_current = saved_document | {"info": None} == document | {"info": None}
+    assert is_current, "run `make api-reference`"
+    assert saved_examples.keys() == format_examples(document, examples).keys(), "run `make api-reference`"
 
 
 def test_each_native_operation_has_an_example(recording):
