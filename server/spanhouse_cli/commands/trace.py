@@ -78,10 +78,12 @@ def _format_span(row: Json, trace_ns: int, colour: str) -> list[str | Cell]:
     indent = " " * min(row["depth"], _MAX_INDENT)
     count = f"{row['count']:,} \N{MULTIPLICATION SIGN} " if row["count"] > 1 else ""
     label = f"{indent}{'FAILED ' if row['failed'] else ''}{count}{row['label']}"
+    start, end = row["extent_ns"]
+    bar = _draw_bar(start, end, max(trace_ns, 1), is_folded=row["count"] > 1)
     return [
         Cell(row["service"], colour),
         humanize_duration(row["total_ns"]),
-        Cell(_draw_bar(*row["extent_ns"], max(trace_ns, 1), is_folded=bool(count)), "red" if row["failed"] else colour),
+        Cell(bar, "red" if row["failed"] else colour),
         Cell(label, "red" if row["failed"] else ""),
     ]
 
