@@ -169,14 +169,15 @@ def test_large_trace_fits_and_shows_the_origin_of_its_failure(installation):
     start = time.time_ns() - 60 * SECOND
     spans = [span("job", start=start, duration=5 * SECOND)]
     for index in range(1, 50_000):
-        spans.append(span(f"step {index}", parent=spans[(index - 1) // 40], start=start + index, error=index == 49_000))
+        name = f"step {index:_}"  # four digits in a row would count as an id, and the steps would be folded
+        spans.append(span(name, parent=spans[(index - 1) // 40], start=start + index, error=index == 49_000))
     installation.server.export(request({"batch": spans}), "large")
     wait_for(installation, "large", "traces")
 
     text, _ = call_tool(installation, "get_trace", {"trace_id": spans[0].trace_id.hex()}, "large")
 
     assert len(text) <= 8000
-    assert f'Origins of failures:\n"batch" "step 49000" span_id={spans[49_000].span_id.hex()}' in text
+    assert f'Origins of failures:\n"batch" "step 49_000" span_id={spans[49_000].span_id.hex()}' in text
     for depth, index in enumerate((0, 30, 1224, 49_000)):
         assert f"\n{' ' * depth}{spans[index].span_id.hex()} " in text
     assert f"({50_000 - text.count(' internal +'):,} more rows: raise max_chars" in text
