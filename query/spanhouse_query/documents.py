@@ -58,8 +58,8 @@ class Documents:
     async def replace(self, tenant: str, document_id: str, revision: int, content: str) -> Document:
         """Store a document, unless it has changed. revision: the one that the client has edited; 0 for a new one."""
         latest = await self.latest(tenant, document_id)
-        if revision and content == latest.content and latest.revision == revision + 1:
-            return latest  # the client repeats a request whose response it has lost
+        if content and content == latest.content:
+            return latest  # a deployment applies it again, or a client has lost the response
         if revision != (latest.revision if latest.content else 0):
             raise self._conflict(latest, revision)
         if not latest.content and len(await self.select(tenant, "id")) >= MAX_DOCUMENTS:

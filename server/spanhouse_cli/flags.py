@@ -11,12 +11,12 @@ import click
 from spanhouse_server.configuration.loading import load
 from spanhouse_server.configuration.options import Option
 from spanhouse_server.configuration.settings import OPTIONS
-from spanhouse_server.configuration.sources import CONFIG_VARIABLE, TOKEN_VARIABLE
+from spanhouse_server.configuration.sources import CONFIG_VARIABLE, TOKEN_VARIABLE, URL_VARIABLE
 from spanhouse_server.configuration.span_roles import SPAN_ROLES
 from spanhouse_server.errors import ConfigurationError
 
 from spanhouse_cli.errors import InvalidConfiguration
-from spanhouse_cli.server_url import URL_VARIABLE, CommandConfiguration, option_variables, parse_url
+from spanhouse_cli.server_url import CommandConfiguration, parse_url
 
 CONFIG_HELP = f"YAML file with options; environment variables and flags override it.  [env: {CONFIG_VARIABLE}]"
 _URL_HELP = f"A Spanhouse on another machine. Its API token is in {TOKEN_VARIABLE}.  [env: {URL_VARIABLE}]"
@@ -156,7 +156,7 @@ def with_configuration(
                 values["url"], flags["http"] = flags["http"], None
             url = _select_url(values.pop("url"), flags, config) if takes_url else ""
             try:
-                configurations = [load(flags | variant, config, option_variables()) for variant in variants or [{}]]
+                configurations = [load(flags | variant, config) for variant in variants or [{}]]
             except ConfigurationError as error:
                 raise InvalidConfiguration(f"invalid configuration\n\n{error}") from error
             return function(

@@ -33,9 +33,7 @@ def _find_server() -> tuple[Address, bool]:
         return Address.parse(address), bool(os.environ.get("SPANHOUSE_TLS_CERT"))
     from spanhouse_server.configuration.loading import load
 
-    from spanhouse_cli.server_url import option_variables
-
-    settings = load({}, environment=option_variables()).settings
+    settings = load({}).settings
     return settings.http, settings.tls_cert is not None
 
 

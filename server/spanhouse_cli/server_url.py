@@ -1,13 +1,10 @@
 """The URL with which a command reaches a Spanhouse on another machine."""
 
-import os
 from dataclasses import dataclass
 from urllib.parse import urlsplit
 
 from spanhouse_server.configuration.loading import Configuration
 from spanhouse_server.configuration.sources import TOKEN_VARIABLE
-
-URL_VARIABLE = "SPANHOUSE_URL"
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,11 +17,6 @@ class CommandConfiguration(Configuration):
     def names_server(self) -> bool:
         """Whether the user has chosen a server by its address, so that the command must not open a store."""
         return bool(self.url) or self.origins["http"].source == "flag"
-
-
-def option_variables() -> dict[str, str]:
-    """Return the environment without the URL, which is no option of the server."""
-    return {name: value for name, value in os.environ.items() if name != URL_VARIABLE}
 
 
 def parse_url(text: str) -> str:

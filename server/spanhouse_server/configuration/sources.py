@@ -18,11 +18,13 @@ if TYPE_CHECKING:
 CONFIG_VARIABLE = ENV_PREFIX + "CONFIG"
 TOKEN_VARIABLE = ENV_PREFIX + "TOKEN"
 """The API token of commands and clients. It is not an option of the server."""
+URL_VARIABLE = ENV_PREFIX + "URL"
+"""The server that commands call. It is not an option either."""
 
 # Below this similarity of two names (0 to 1), a suggestion misleads more often than it helps.
 _MIN_SIMILARITY = 0.8
 
-_NO_OPTIONS = (CONFIG_VARIABLE, TOKEN_VARIABLE)
+_NO_OPTIONS = (CONFIG_VARIABLE, TOKEN_VARIABLE, URL_VARIABLE)
 _PREFIXES_OF_OTHER_PROGRAMS = (f"{ENV_PREFIX}OTEL_", f"{ENV_PREFIX}AGENT_")
 # For a Service named `spanhouse-query`, Kubernetes sets variables such as SPANHOUSE_QUERY_PORT_8080_TCP_ADDR in pods
 # (https://kubernetes.io/docs/tutorials/services/connect-applications-service/#environment-variables).
