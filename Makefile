@@ -56,7 +56,7 @@ clean: ## Remove .venv, caches, build output and coverage data; keeps the data d
 	rm -rf $(VENV) build dist htmlcov .coverage .coverage.* .mypy_cache .ruff_cache .pytest_cache \
 		.hypothesis .import_linter_cache native/target ui/node_modules ui/api-types/node_modules \
 		query/spanhouse_query/static
-	find agent alerting benchmarks collector core demo detection instrumentation monitors query server tests -name __pycache__ -type d -prune -exec rm -rf {} +
+	find agent alerting benchmarks client collector core demo detection instrumentation monitors query server tests -name __pycache__ -type d -prune -exec rm -rf {} +
 
 .PHONY: help
 help: ## List the targets

@@ -16,6 +16,7 @@ from pathlib import Path
 VERSION_TEMPLATES = {
     "agent/pyproject.toml": ('\nversion = "{}"', '"spanhouse-instrumentation=={}"'),
     "agent/spanhouse_agent/__init__.py": ('__version__ = "{}"',),
+    "client/pyproject.toml": ('\nversion = "{}"',),
     "deploy/Containerfile": ("spanhouse:{}",),
     "deploy/README.md": ("spanhouse:{}",),
     "deploy/compose.yaml": ("spanhouse:{}",),

@@ -126,7 +126,7 @@ def test_failed_expectation_shows_actual_data(spanhouse, trace_id):
 @pytest.mark.slow
 def test_documented_examples_run(running, shop, trace_id, capsys):
     examples = re.findall(r"```python\n(.*?)```", GUIDE.read_text("utf-8"), re.DOTALL)
-    assert len(examples) == 4
+    assert len(examples) == 5
     for example in examples:
         code = example.replace("127.0.0.1:8080", running.addresses["http"]).replace("http://127.0.0.1:8000/", shop)
         names = {}

@@ -1,7 +1,9 @@
-"""The rule for proxies, and that each client of the three distributions follows it."""
+"""The rule for proxies, and that each client of our distributions follows it."""
 
 import os
 from contextlib import ExitStack, closing
+from importlib import import_module
+from inspect import getsource
 from urllib.parse import urlsplit
 from urllib.request import build_opener, install_opener
 
@@ -147,3 +149,11 @@ def test_python_client_uses_an_opener_that_the_program_has_installed(server, sta
 def test_loopback_and_entries_of_no_proxy_are_direct(monkeypatch, no_proxy, url, expected):
     monkeypatch.setenv("NO_PROXY", no_proxy)
     assert is_direct(url) is expected
+
+
+def test_client_and_instrumentation_have_the_same_rule():
+    modules = map(import_module, ("spanhouse_client.proxies", "spanhouse_instrumentation.export.proxies"))
+
+    of_client, of_instrumentation = (getsource(module).replace(module.__doc__, "") for module in modules)
+
+    assert of_client == of_instrumentation

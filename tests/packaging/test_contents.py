@@ -12,7 +12,7 @@ PACKAGES = {
     "spanhouse_alerting": "alerting",
     "spanhouse_calls": "core",
     "spanhouse_cli": "server",
-    "spanhouse_client": "query",
+    "spanhouse_client": "client",
     "spanhouse_collector": "collector",
     "spanhouse_demo": "demo",
     "spanhouse_detection": "detection",
@@ -83,3 +83,9 @@ def test_source_distribution_contains_all_sources_but_no_tests(sdist_names):
     other_files = {"pyproject.toml", "README.md", "LICENSE", "PKG-INFO", ".gitignore", "ui/build_hook.py"}
     assert sources | other_files <= sdist_names
     assert sdist_names - sources - other_files <= {"CHANGELOG.md"}
+
+
+def test_wheel_needs_none_of_our_packages_from_an_index(wheel):
+    with zipfile.ZipFile(wheel) as archive:
+        (metadata,) = [name for name in archive.namelist() if name.endswith(".dist-info/METADATA")]
+        assert b"Requires-Dist: spanhouse" not in archive.read(metadata)

@@ -24,6 +24,7 @@ REPOSITORY = "https://git.example.org/spanhouse.git"
 PROJECTS = {
     "docs/guides/agent.md": ["agent", "instrumentation"],
     "docs/guides/instrumentation.md": ["instrumentation"],
+    "docs/guides/python-client.md": ["client"],
     "native/README.md": ["native"],
 }
 
@@ -51,7 +52,7 @@ def resolve(tmp_path_factory):
     directory = tmp_path_factory.mktemp("install")
     checkout, index, installed = (directory / name for name in ("checkout", "index", "installed"))
     index.mkdir()
-    for project in ("agent", "instrumentation", "native"):
+    for project in ("agent", "client", "instrumentation", "native"):
         shutil.copytree(ROOT / project, checkout / project, ignore=shutil.ignore_patterns("target", "__pycache__"))
         for version in (read_version(ROOT), "99"):
             write_wheel(index, f"spanhouse_{project}", version)

@@ -1,10 +1,10 @@
 ##@ Packages and releases
 
 .PHONY: wheel
-wheel: $(TOOLS) ## Build the sdist and the wheels of Spanhouse, its native module, the agent, the instrumentation and orjson into dist/
+wheel: $(TOOLS) ## Build the sdist and the wheels of Spanhouse, its native module, the agent, the client, the instrumentation and orjson into dist/
 	@rm -rf dist
 	$(BIN)/python -m hatchling build --directory dist
-	for project in agent instrumentation; do (cd $$project; ../$(BIN)/python -m hatchling build --directory ../dist); done
+	for project in agent client instrumentation; do (cd $$project; ../$(BIN)/python -m hatchling build --directory ../dist); done
 	$(BIN)/maturin build --release --manifest-path native/Cargo.toml --interpreter $(BIN)/python --out dist
 	$(BIN)/python -m pip wheel --no-deps --constraint constraints/dev.txt --wheel-dir dist orjson
 

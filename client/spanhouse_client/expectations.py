@@ -7,7 +7,7 @@ it raises AssertionError and shows the data that did.
 import time
 from collections.abc import Callable
 from datetime import timedelta
-from typing import Any
+from typing import Any, TypeVar
 
 from spanhouse_client.client import ApiError, Spanhouse
 from spanhouse_client.trace import Trace, limits_counts
@@ -16,6 +16,7 @@ WITHIN = 15.0
 QUIET = 6.0
 """SDKs send their spans every five seconds."""
 _POLL_INTERVAL = 0.25
+_T = TypeVar("_T")
 
 
 def expect_edge(
@@ -101,7 +102,7 @@ def expect_trace(
     return _poll(find_trace, 0)
 
 
-def _poll[T](find: Callable[[], tuple[T | None, str]], seconds: float) -> T:
+def _poll(find: Callable[[], tuple[_T | None, str]], seconds: float) -> _T:
     """Call `find` repeatedly until it returns a value, and return that value.
 
     find: function that returns a value or None, and the reason why there is no value yet.

@@ -19,7 +19,7 @@ _START_TIMEOUT = 300.0  # the first start creates all tables, which can take a m
 _POLL_INTERVAL = 0.1
 _ANY_PORT = "127.0.0.1:0"
 # The server ends with this process, even if this process is killed, because that closes the server's standard input.
-_COMMAND = (sys.executable, "-m", "spanhouse_cli.lifeline")
+_LIFELINE = "spanhouse_cli.lifeline"
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,10 +48,11 @@ class TemporarySpanhouse:
 
 
 @contextmanager
-def temporary_spanhouse(*flags: str) -> Iterator[TemporarySpanhouse]:
+def temporary_spanhouse(*flags: str, python: str | os.PathLike[str] = sys.executable) -> Iterator[TemporarySpanhouse]:
     """Run a Spanhouse server on free ports with an empty store. Stop it and delete its data at the end.
 
-    flags: additional flags for the command `spanhouse up`, which needs the package `spanhouse`.
+    flags: additional flags for the command `spanhouse up`.
+    python: the interpreter of an environment that has the server, which the client alone does not include.
 
     Environment variables SPANHOUSE_* are ignored. Raises RuntimeError with the log if the server does not start.
     """
@@ -60,9 +61,10 @@ def temporary_spanhouse(*flags: str) -> Iterator[TemporarySpanhouse]:
         environment = {name: value for name, value in os.environ.items() if not name.startswith("SPANHOUSE_")}
         ports = [f"--{option}={_ANY_PORT}" for option in ("http", "otlp-http", "otlp-grpc")]
         arguments = ["up", f"--data-dir={data}", "--segment-age=200ms", "--no-self-tracing", *ports, *flags]
+        command = [python, "-m", _LIFELINE, directory, *arguments]
         with (
             log.open("wb") as output,
-            subprocess.Popen([*_COMMAND, directory, *arguments], env=environment, stdin=PIPE, stderr=output) as process,
+            subprocess.Popen(command, env=environment, stdin=PIPE, stderr=output) as process,
         ):
             try:
                 addresses = _wait_for_addresses(process, data / "spanhouse.json", log)
@@ -80,4 +82,7 @@ def _wait_for_addresses(process: subprocess.Popen[bytes], file: Path, log: Path)
             addresses: dict[str, Any] = json.loads(file.read_text("utf-8"))
             return addresses
         time.sleep(_POLL_INTERVAL)
-    raise RuntimeError(f"spanhouse did not start:\n{log.read_text('utf-8', 'replace')}")
+    output = log.read_text("utf-8", "replace")
+    if "No module named 'spanhouse_cli'" in output:
+        output += "This Python does not have the server. Pass one that has it, as in python='.venv/bin/python'."
+    raise RuntimeError(f"spanhouse did not start:\n{output}")

@@ -1,10 +1,14 @@
 """Traces as trees of spans, and comparison of a trace with an expected tree."""
 
+from __future__ import annotations
+
 import re
 from bisect import bisect_left
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Self
+from typing import Any
+
+from spanhouse_client.otlp import list_spans, read_attributes
 
 _KINDS = ("unspecified", "internal", "server", "client", "producer", "consumer")
 _STATUSES = ("unset", "ok", "error")
@@ -12,11 +16,21 @@ _INDENT = "  "
 _COUNT = re.compile(r"(exactly|at most) (\d+) ?x (.*)")
 
 
+@dataclass(frozen=True, slots=True)
+class Event:
+    """Something that happened during a span, such as an exception. time: nanoseconds since 1970."""
+
+    name: str
+    time: int
+    attributes: dict[str, Any]
+
+
 @dataclass(slots=True)
 class Span:
     """A span with its child spans, sorted by start.
 
     start: nanoseconds since 1970. step: the statement or route of a call, if `expect_trace` has read it.
+    resource: the attributes of the process that sent the span.
     """
 
     id: str
@@ -28,6 +42,10 @@ class Span:
     duration_ns: int
     children: list[Span] = field(default_factory=list)
     step: str = ""
+    status_message: str = ""
+    attributes: dict[str, Any] = field(default_factory=dict)
+    events: list[Event] = field(default_factory=list)
+    resource: dict[str, Any] = field(default_factory=dict)
 
     @property
     def title(self) -> str:
@@ -47,7 +65,7 @@ class Trace:
     roots: Sequence[Span]
 
     @classmethod
-    def of(cls, trace_id: str, columns: Mapping[str, Sequence[Any]]) -> Self:
+    def of(cls, trace_id: str, columns: Mapping[str, Sequence[Any]]) -> Trace:
         """Build a trace from the JSON of `/api/v1/traces/{trace_id}?view=columns`."""
         names = ("id", "service", "name", "kind", "status", "start", "duration_ns")
         rows = zip(*(columns[name] for name in names), strict=True)
@@ -63,6 +81,19 @@ class Trace:
             siblings = by_id[parent].children if parent in by_id else roots
             siblings.append(span)
         return cls(trace_id, roots)
+
+    def add_details(self, otlp: Mapping[str, Any]) -> None:
+        """Give the spans their attributes and events, from the JSON of `/api/v1/traces/{trace_id}`."""
+        spans = {(span.id, span.start): span for span in self.spans}
+        for details, resource in list_spans(otlp):
+            if span := spans.get((details["spanId"], int(details["startTimeUnixNano"]))):
+                span.status_message = details["status"].get("message", "")
+                span.attributes = read_attributes(details)
+                span.resource = resource
+                span.events = [
+                    Event(event.get("name", ""), int(event["timeUnixNano"]), read_attributes(event))
+                    for event in details.get("events", ())
+                ]
 
     @property
     def spans(self) -> list[Span]:

@@ -8,23 +8,27 @@ from datetime import datetime, timedelta
 from functools import partial
 from http.client import HTTPResponse
 from itertools import zip_longest
+from os import PathLike
+from pathlib import Path
 from time import monotonic, sleep
-from typing import TYPE_CHECKING, Any
+from typing import Any
 from urllib.error import HTTPError
 from urllib.parse import quote, urlencode, urlsplit
 from urllib.request import ProxyHandler, Request, build_opener, getproxies, proxy_bypass, urlopen
 
+from spanhouse_client.download import download
 from spanhouse_client.proxies import is_direct
+from spanhouse_client.rows import Rows, SqlRows, TraceRows
 from spanhouse_client.trace import Trace
-
-if TYPE_CHECKING:
-    import pandas
 
 _MAX_PAGE_SIZE = 1000
 _KEEP_ALIVE_SECONDS = 15.0  # for how long the server can be silent in a stream
 _RECONNECT_SECONDS, _MAX_RECONNECT_SECONDS = 1.0, 15.0
 _UNAVAILABLE = (502, 503)
 _TOKEN = re.compile(r"[!-~]*")
+_COLUMN_NAME = re.compile(r'(?:"(?:[^"\\]|\\.)*"|[^,])+')  # up to the next comma outside of quotes
+_TIMES_OF_SUMMARIES = ("first_seen", "last_seen", "rate_since", "rate_until")
+_FORMATS_BY_SUFFIX = {".parquet": "parquet", ".json": "otlp", ".jsonl": "otlp", ".otlp": "otlp"}
 
 
 class ApiError(Exception):
@@ -37,20 +41,6 @@ class ApiError(Exception):
         super().__init__(f"{status}: {problem.get('detail', 'no reason given')}")
         self.status = status
         self.problem = problem
-
-
-class Rows(list[dict[str, Any]]):
-    """Rows of an API response, as JSON objects. meta: how the response was computed, and how complete it is."""
-
-    def __init__(self, rows: Iterable[dict[str, Any]], meta: Mapping[str, Any]) -> None:
-        super().__init__(rows)
-        self.meta = meta
-
-    def frame(self) -> pandas.DataFrame:
-        """Convert the rows to a pandas data frame, with columns such as `latency_ns.p95`. This needs pandas."""
-        import pandas
-
-        return pandas.json_normalize(list(self))
 
 
 class Spanhouse:
@@ -104,18 +94,27 @@ class Spanhouse:
         """Return latency percentiles over time, with one row for each time step and group of spans."""
         response = self.get("/api/v1/latency", **parameters)
         rows = ({**series["group"], **point} for series in response["series"] for point in series["points"])
-        return Rows(rows, response["meta"])
+        return Rows(rows, response["meta"], ["t"])
 
-    def traces(self, *, limit: int = 20, **parameters: Any) -> Rows:
-        """Return summaries of the traces that match the parameters, at most `limit`. Reads as many pages as needed."""
-        pages = self._get_pages("/api/v1/traces", "traces", limit, parameters)
+    def traces(self, *, limit: int = 20, columns: str | Iterable[str] | None = None, **parameters: Any) -> Rows:
+        """Return summaries of the traces that match the parameters, at most `limit`. Reads as many pages as needed.
+
+        columns: attributes or fields. A row has them in `values`, and a data frame under their names.
+        """
+        listed = columns if isinstance(columns, str) else ",".join(columns or ())
+        pages = self._get_pages("/api/v1/traces", "traces", limit, {**parameters, "columns": listed or None})
         first = next(pages)
         traces = [*first["traces"], *(trace for page in pages for trace in page["traces"])]
-        return Rows(traces, {**first["meta"], "total": first["total"]})
+        names = [name.strip() for name in _COLUMN_NAME.findall(listed)]
+        return TraceRows(traces, {**first["meta"], "total": first["total"]}, names)
 
     def trace(self, trace_id: str) -> Trace:
-        """Return a trace as a tree of spans. The spans have no attributes."""
-        return Trace.of(trace_id, self.get(f"/api/v1/traces/{trace_id}", view="columns"))
+        """Return a trace as a tree of spans, with their attributes and events."""
+        path = f"/api/v1/traces/{quote(trace_id, safe='')}"
+        # Only the columns have the names under which services are stored. Spans that arrive later are left out.
+        trace = Trace.of(trace_id, self.get(path, view="columns"))
+        trace.add_details(self.get(path))
+        return trace
 
     def logs(self, *, limit: int = 100, **parameters: Any) -> Rows:
         """Return the log records that match the parameters, at most `limit`. Reads as many pages as needed."""
@@ -140,7 +139,7 @@ class Spanhouse:
         details = {key: response[key] for key in ("measures", "other_groups", "previous_range")}
         details["min_people"] = response.get("min_people")
         total = _name_values(response, response["total"]["values"], response["total"]["previous"])
-        return Rows(_analysis_rows(response), {**response["meta"], **details, "total": total})
+        return Rows(_analysis_rows(response), {**response["meta"], **details, "total": total}, ["t"])
 
     def explain(self, **parameters: Any) -> dict[str, Any]:
         """Return what changed between a window and a baseline, with `verdict`, `summary`, `causes` and `triggers`.
@@ -150,9 +149,28 @@ class Spanhouse:
         explanation: dict[str, Any] = self.get("/api/v1/explain", **parameters)
         return explanation
 
+    def sql(self, statement: str, **parameters: Any) -> SqlRows:
+        """Run a SELECT on `spans`, `logs` or `metrics`, from `from_` to `to`. This needs the token of an admin."""
+        body = {name.rstrip("_"): _format(value) for name, value in parameters.items() if value is not None}
+        with self._open("/api/v1/sql", {}, self._timeout, {"statement": statement, **body}) as response:
+            return SqlRows(json.load(response))
+
+    def export(self, path: str | PathLike[str], *, format: str | None = None, **parameters: Any) -> None:
+        """Write the spans that match the parameters into a file, or with `signal="logs"` the log records.
+
+        format: `parquet`, or `otlp` for lines of JSON. By default, the suffix of the path decides.
+        An interrupted export raises OSError. It leaves no file, and does not change an existing one.
+        """
+        file = Path(path)
+        format = format or _FORMATS_BY_SUFFIX.get(file.suffix.lower())
+        if not format:
+            raise ValueError(f'{file.name} does not end in .parquet or .jsonl; pass format="parquet" or "otlp"')
+        with self._open("/api/v1/export", {**parameters, "format": format}, self._timeout) as response:
+            download(response, file)
+
     def subscribe(
         self, query: str, *, on_error: Callable[[ApiError], object] | None = None, **parameters: Any
-    ) -> Generator[Rows]:
+    ) -> Generator[Rows, None, None]:
         """Generate the series of a PromQL query at each `interval`. Their `meta` has `warnings` and `infos`.
 
         on_error: gets the error of a later evaluation, and the subscription continues. By default the error is raised.
@@ -193,7 +211,7 @@ class Spanhouse:
                 if monotonic() >= deadline:
                     raise
 
-    def _open(self, path: str, parameters: Mapping[str, Any], timeout: float) -> HTTPResponse:
+    def _open(self, path: str, parameters: Mapping[str, Any], timeout: float, body: object = None) -> HTTPResponse:
         query = [
             (name.rstrip("_"), _format(item))
             for name, value in parameters.items()
@@ -201,6 +219,9 @@ class Spanhouse:
             if item is not None
         ]
         request = Request(f"{self._url}{path}?{urlencode(query)}", headers=self._headers)  # noqa: S310
+        if body is not None:
+            request.data = json.dumps(body).encode()
+            request.add_header("Content-Type", "application/json")
         if self._token:
             request.add_unredirected_header("Authorization", f"Bearer {self._token}")
         send = self._opener.open if self._opener else urlopen
@@ -213,14 +234,14 @@ class Spanhouse:
 
     def _get_rows(self, path: str, name: str, parameters: Mapping[str, Any]) -> Rows:
         response = self.get(path, **parameters)
-        return Rows(response[name], response["meta"])
+        return Rows(response[name], response["meta"], _TIMES_OF_SUMMARIES)
 
     def _get_logs(self, path: str, limit: int, parameters: Mapping[str, Any]) -> Rows:
         pages = list(self._get_pages(path, "logs", limit, parameters))
         # The hints of a long search come with its first records, or with its end.
         first = next((page for page in pages if page["logs"]), pages[-1])
         meta = {**first["meta"], "truncated": pages[-1]["cursor"] is not None}
-        return Rows((record for page in pages for record in page["logs"]), meta)
+        return Rows((record for page in pages for record in page["logs"]), meta, ["time", "reported_time"])
 
     def _get_pages(self, path: str, name: str, limit: int, parameters: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
         cursor = None

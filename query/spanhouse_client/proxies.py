@@ -1,1 +1,0 @@
-../../instrumentation/spanhouse_instrumentation/export/proxies.py

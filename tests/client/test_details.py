@@ -1,0 +1,110 @@
+"""Spans with their attributes and events, and the types of the columns in data frames."""
+
+import math
+import time
+
+import pandas
+import pytest
+from opentelemetry.proto.trace.v1.trace_pb2 import Span
+from spanhouse_client import Event, Spanhouse
+from spanhouse_client.rows import Rows, SqlRows
+
+from tests.support.logs import logs_request, record
+from tests.support.polling import eventually
+from tests.support.spans import CLIENT, SECOND, SERVER, key_values, request, span
+
+ATTRIBUTES = {"customer": "ä", "items": 2**62, "price": 1.5, "is_new": False, "limit": math.inf, "key": b"\x00\xff"}
+NESTED = {"sizes": [1, "two", []], "address": {"zip": "007"}, "nothing": None}
+TIME = "datetime64[ns, UTC]"
+
+
+@pytest.fixture(scope="module")
+def root():
+    attributes = {"http.response.status_code": 200, "zip": "007", "a, b": True, "errors": 0.5}
+    return span("GET /", kind=SERVER, start=time.time_ns() // SECOND * SECOND - 60 * SECOND + 1, attributes=attributes)
+
+
+@pytest.fixture(scope="module")
+def spanhouse(running, root):
+    start = root.start_time_unix_nano
+    call = span("SELECT", parent=root, kind=CLIENT, start=start + 1, error=True)
+    call.attributes.extend(record(attributes=ATTRIBUTES | NESTED).attributes)
+    call.status.message = "no table"
+    call.events.append(Span.Event(name="retry", time_unix_nano=start + 2, attributes=key_values({"attempt": 2})))
+    running.export(request({"web": [root, call, span("idle", start=start - SECOND)]}, version="3"), "shop")
+    body = logs_request({"web": [record("hello", at=start)]}).SerializeToString()
+    running.post("/v1/logs", body, {"Content-Type": "application/x-protobuf", "X-Scope-OrgID": "shop"})
+    spanhouse = Spanhouse(running.url, tenant="shop")
+    eventually(lambda: len(spanhouse.traces()) == 2 and spanhouse.logs() and spanhouse.services())
+    return spanhouse
+
+
+@pytest.mark.slow
+def test_spans_have_their_attributes_and_events(spanhouse, root):
+    page, call = spanhouse.trace(root.trace_id.hex()).spans
+
+    assert repr(call.attributes) == repr(ATTRIBUTES | NESTED)
+    assert call.events == [Event("retry", root.start_time_unix_nano + 2, {"attempt": 2})]
+    assert (call.status_message, call.resource["service.version"]) == ("no table", "3")
+    assert (page.attributes["zip"], page.events, page.status_message) == ("007", [], "")
+
+
+@pytest.mark.slow
+def test_requested_columns_have_their_names_and_types(spanhouse, root):
+    names = ["http.response.status_code", "zip", 'span."a, b"', "errors", "items", "absent"]
+
+    frame = spanhouse.traces(columns=names).frame()
+
+    values = frame[[*names[:3], "values.errors", *names[4:]]]
+    assert list(map(str, values.dtypes)) == ["Int64", "string", "boolean", "Float64", "string", "string"]
+    assert list(values.iloc[0])[:5] == [200, "007", True, 0.5, str(2**62)]
+    assert values.iloc[1].isna().all()
+    assert (list(frame["errors"]), "values" in frame) == ([1, 0], False)
+    assert frame["start"][0] == pandas.Timestamp(root.start_time_unix_nano, tz="UTC")
+    assert list(spanhouse.traces(service="absent", columns="zip, absent").frame()) == ["zip", "absent"]
+
+
+@pytest.mark.slow
+def test_times_become_timestamps(spanhouse):
+    columns = [
+        *spanhouse.services().frame()[["first_seen", "last_seen", "rate_since"]].dtypes,
+        *spanhouse.logs().frame()[["time", "reported_time"]].dtypes,
+        spanhouse.latency().frame()["t"].dtype,
+        spanhouse.analyze(series=True).frame()["t"].dtype,
+    ]
+
+    assert set(map(str, columns)) == {TIME}
+
+
+@pytest.mark.slow
+def test_times_keep_their_nanoseconds_beside_missing_and_impossible_ones():
+    rows = Rows([{"time": "1799536655946000001"}, {"time": None}, {"time": str(2**64 - 1)}], {}, ["time"])
+
+    assert list(rows.frame()["time"]) == [pandas.Timestamp(1799536655946000001, tz="UTC"), pandas.NaT, pandas.NaT]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("clickhouse_type", "values", "dtype"),
+    [
+        ("UInt64", [2**64 - 1], "uint64"),
+        ("Nullable(Int64)", [2**62 + 1, None], "Int64"),
+        ("Nullable(Float64)", [1.5, None], "float64"),
+        ("Int128", [2**100], "object"),
+        ("Bool", [True], "bool"),
+        ("LowCardinality(Nullable(String))", ["007", None], "string"),
+        ("Enum8('Nullable(' = 1)", ["Nullable("], "string"),
+        ("Nullable(DateTime64(9, 'UTC'))", ["2027-01-10T04:00:00.000000001Z", None], TIME),
+        ("DateTime('UTC')", ["2027-01-10T04:00:00Z"], TIME),
+        ("Map(String, String)", [{"a.b": "c"}], "object"),
+        ("Array(UInt8)", [[1], [2]], "object"),
+    ],
+)
+def test_columns_of_a_statement_have_their_types_even_without_rows(clickhouse_type, values, dtype):
+    response = {"columns": [{"name": "x", "type": clickhouse_type}], "meta": {}}
+
+    column, empty = (SqlRows(response | {"rows": rows}).frame()["x"] for rows in ([[value] for value in values], []))
+
+    assert (str(column.dtype), str(empty.dtype)) == (dtype, dtype)
+    assert column[0] == (pandas.Timestamp(values[0]) if dtype == TIME else values[0])
+    assert list(column.isna()) == [value is None for value in values]
