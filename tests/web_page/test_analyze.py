@@ -264,3 +264,22 @@ def test_enter_takes_effect_when_the_choices_have_loaded(session: BrowserSession
     for route in held:
         route.continue_()
     expect(page.get_by_role("button", name="Remove gen_ai.request.model")).to_be_visible()
+
+
+@pytest.mark.parametrize(
+    ("title", "group"),
+    [
+        ("Spans by service", "assistant"),
+        ("Spans by name", "SELECT"),
+        ("Spans by attribute", TOKENS),
+        ("Logs by service", "assistant"),
+        ("Logs by attribute", "(body)"),
+    ],
+)
+def test_system_status_links_to_what_takes_the_space(session: BrowserSession, title: str, group: str) -> None:
+    page = open_page(session, "/status")
+
+    page.get_by_role("link", name=title).click()
+
+    row = page.get_by_role("table", name="Groups").locator("tbody tr").filter(has_text=group)
+    expect(row).to_have_text(re.compile(r"≈ [\d.]+ k?B$"))

@@ -105,6 +105,8 @@ def prepare_analysis(context: RequestContext, parameters: AnalyzeParameters) -> 
     person = parse_person(parameters.person, subject) if parameters.person else None
     if not person and "min_people" in parameters.model_fields_set:
         raise invalid_parameter("min_people", "min_people needs person, the attribute that identifies a person")
+    if person and any(name.is_key for name in groups):
+        raise invalid_parameter("person", "person cannot be combined with attribute_key, whose groups overlap")
     return Analysis(context.reader, parameters, subject, search, groups, measures, sort_index, person)
 
 

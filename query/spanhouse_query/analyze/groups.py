@@ -9,6 +9,7 @@ from anyio import to_thread
 
 from spanhouse_query.analyze.names import Name
 from spanhouse_query.analyze.periods import Analysis, Result, spill_settings
+from spanhouse_query.analyze.sizes import LABELS
 from spanhouse_query.analyze.statements import ALL
 from spanhouse_query.filters import LOG
 from spanhouse_query.filters.formatting import format_value, value_type
@@ -49,6 +50,8 @@ async def identify_groups(analysis: Analysis, result: Result, places: range) -> 
 
 async def _find_shared_keys(analysis: Analysis, result: Result, name: Name, keys: set[str]) -> set[str]:
     """Return the keys whose filter may find other groups too. A group takes a row's first value, and a filter any."""
+    if name.is_key:
+        return {key for key in keys if key[1:] in LABELS}  # these have no filter at all
     if not keys or not result.cells[ALL, ALL]["may_overlap"]:
         return set()
     time_range = result.period.time_range

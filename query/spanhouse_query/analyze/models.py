@@ -29,15 +29,15 @@ class AnalyzeParameters(RangeParameters):
     group_by: str = Field(
         "",
         description="Up to three fields or attributes, separated by commas. root.NAME is one of the root span, and "
-        "trace.NAME the first value in the trace.",
+        "trace.NAME the first value in the trace. attribute_key makes a group for each key of an attribute.",
         examples=["service,root.tenant.id"],
     )
     measure: list[str] = Field(
         ["count"],
         min_length=1,
         max_length=8,
-        description="count, rate, error_ratio, distinct(NAME), or sum, avg, min, max or a percentile of duration, "
-        "own_time or a numeric attribute. Repeat the parameter for each.",
+        description="count, rate, error_ratio, bytes (on disk), distinct(NAME), or sum, avg, min, max or a percentile "
+        "of duration, own_time or a numeric attribute. Repeat the parameter for each.",
         examples=[["p99(duration)"]],
     )
     sort: str | None = Field(
@@ -71,8 +71,10 @@ class AnalysisMeasure(Answer):
     """A requested measure."""
 
     name: str
-    unit: Literal["ns", "/s", "ratio", ""]
-    is_estimate: bool = Field(description="Whether spans were sampled, or an exact value needed too much data.")
+    unit: Literal["ns", "/s", "ratio", "By", ""]
+    is_estimate: bool = Field(
+        description="True for bytes, if spans were sampled, or if an exact value needed too much data."
+    )
 
 
 class AnalysisRow(Answer):

@@ -22,7 +22,8 @@ from spanhouse_query.traces.attributes import parse_name
 
 MAX_GROUP_NAMES = 3
 OWN_TIME = "own_time"
-COUNTS = ("count", "rate", "distinct")
+ATTRIBUTE_KEY = "attribute_key"
+COUNTS = ("count", "rate", "bytes", "distinct")
 """The functions whose value is 0, and not unknown, if there are no rows."""
 
 _DURATION = Field("duration")
@@ -39,9 +40,11 @@ _SYNONYMS = {
     "count_distinct": "distinct",
     "error_rate": "error_ratio",
 }
-_WITHOUT_ARGUMENT = ("count", "rate", "error_ratio")
+_WITHOUT_ARGUMENT = ("count", "rate", "error_ratio", "bytes")
 _NUMERIC_FUNCTIONS = ("sum", "avg", "min", "max")
-_EXPECTED = "count, rate, error_ratio, distinct(NAME), or sum, avg, min, max or a percentile, such as p99(duration)"
+_EXPECTED = (
+    "count, rate, error_ratio, bytes, distinct(NAME), or sum, avg, min, max or a percentile, such as p99(duration)"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,15 +54,19 @@ class Name:
     text: the name as it was written.
     owner: the prefix `root` or `trace`, which takes the value from the root or from any span of the row's trace.
     fallbacks: what the name stands for in rows without the target, as `level` does for the severity.
+    is_key: whether this is `attribute_key`, by which a row counts in a group for each of its attributes.
     """
 
     text: str
     target: Field | Attribute
     owner: Owner | None = None
     fallbacks: tuple[Field | Attribute, ...] = ()
+    is_key: bool = False
 
     def condition(self, literal: str | None, subject: Subject) -> str:
         """Return the filter for a value, which is in the syntax of filters. None stands for a missing value."""
+        if self.is_key:
+            return f"{subject.scopes[0]}.{literal} exists"
         if isinstance(self.target, Field):
             return self._field_condition(self.target, literal)
         names = self._spell_attribute(self.target, subject)
@@ -92,6 +99,9 @@ class Name:
         return [format_name(scope, key, is_quoted=True) for scope in subject.scopes[:2]]
 
 
+_KEY = Name(ATTRIBUTE_KEY, Attribute("any", ATTRIBUTE_KEY), is_key=True)
+
+
 @dataclass(frozen=True, slots=True)
 class Measure:
     """A number that is computed for each group.
@@ -113,7 +123,9 @@ class Measure:
         return self.argument is None and self.function not in _WITHOUT_ARGUMENT
 
     @property
-    def unit(self) -> Literal["ns", "/s", "ratio", ""]:
+    def unit(self) -> Literal["ns", "/s", "ratio", "By", ""]:
+        if self.function == "bytes":
+            return "By"
         if self.function == "rate":
             return "/s"
         if self.function == "error_ratio":
@@ -132,7 +144,7 @@ def parse_groups(text: str, subject: Subject) -> list[Name]:
     items = dict.fromkeys(item.strip() for item in _LIST_ITEM.findall(text) if item.strip())
     if len(items) > MAX_GROUP_NAMES:
         raise invalid_parameter("group_by", f"expected at most {MAX_GROUP_NAMES} names, separated by commas")
-    return [_parse_name(item, subject, "group_by") for item in items]
+    return [_KEY if item == ATTRIBUTE_KEY else _parse_name(item, subject, "group_by") for item in items]
 
 
 def parse_person(text: str, subject: Subject) -> Name:

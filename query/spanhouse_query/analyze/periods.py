@@ -1,8 +1,8 @@
 """Reading of the measures of an analysis for one period."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from anyio import to_thread
 from spanhouse_runtime.units import MINUTE_NS
@@ -12,6 +12,7 @@ from spanhouse_storage.semantics.span_columns import START_NS
 
 from spanhouse_query.analyze.models import AnalyzeParameters
 from spanhouse_query.analyze.names import COUNTS, Measure, Name
+from spanhouse_query.analyze.sizes import Pieces
 from spanhouse_query.analyze.small_steps import withhold_small_steps
 from spanhouse_query.analyze.statements import ALL, IS_NO_PART, Cells, Statements
 from spanhouse_query.filters import LOG, Subject
@@ -32,15 +33,17 @@ _BYTES_PER_VALUE = 200
 
 
 class _Plan(NamedTuple):
-    """How to save memory.
+    """What an analysis finds out before its main statement, mostly to save memory.
 
     one_in: own times come from one of so many traces. Above 1, percentiles are estimated too.
     is_frugal: whether to estimate distinct values too, to let joins use the disk, and to rank the groups first.
     lead: how many nanoseconds before the range the earliest selected span began.
+    compression: the parameters of the measure `bytes`.
     """
 
     one_in: int
     lead: int
+    compression: Mapping[str, Any]
     is_frugal: bool = False
 
     @property
@@ -50,7 +53,7 @@ class _Plan(NamedTuple):
         return ("quantile",) if self.one_in > 1 else ()
 
     def estimates(self, measure: Measure) -> bool:
-        return (measure.is_own_time and self.one_in > 1) or measure.function in self.estimated
+        return (measure.is_own_time and self.one_in > 1) or measure.function in ("bytes", *self.estimated)
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,6 +105,10 @@ class Analysis:
     sort: int
     person: Name | None
 
+    @property
+    def _is_by_key(self) -> bool:
+        return any(name.is_key for name in self.groups)
+
     async def with_units(self, time_range: TimeRange) -> Analysis:
         """Return the analysis that reads an attribute as durations if it has more of them than plain numbers."""
         measures = list(self.measures)
@@ -115,11 +122,16 @@ class Analysis:
         """Compute the measures. hashes: of the groups that get a place, instead of the first ones."""
         where = await self.select(period.time_range)
         is_sampled = self.subject is not LOG and await has_sampled_spans(self.reader, where)
-        plan = _Plan(await self._measure_excess(where), await self._find_lead(where, period.time_range.start))
+        plan = _Plan(
+            await self._measure_excess(where),
+            await self._find_lead(where, period.time_range.start),
+            await self._measure_compression(where, period.time_range),
+        )
         try:
-            return await self._read(period, where, hashes, plan, is_sampled=is_sampled)
+            result = await self._read(period, where, hashes, plan, is_sampled=is_sampled)
         except QueryTooLarge:
-            return await self._read(period, where, hashes, plan._replace(is_frugal=True), is_sampled=is_sampled)
+            result = await self._read(period, where, hashes, plan._replace(is_frugal=True), is_sampled=is_sampled)
+        return await self._count_rows_once(result) if self._is_by_key else result
 
     async def build_statements(self, time_range: TimeRange, name: Name) -> Statements:
         """Return the statements for the values of one name."""
@@ -161,6 +173,26 @@ class Analysis:
         )
         return 1 + int(row["n"]) * _BYTES_PER_VALUE // self.reader.pool.limits.memory
 
+    async def _measure_compression(self, where: SpanFilter, time_range: TimeRange) -> Mapping[str, Any]:
+        if not any(measure.function == "bytes" for measure in self.measures):
+            return {}
+        unfiltered = replace(self, parameters=AnalyzeParameters.model_construct(checks="true"), search=None)
+        all_rows, settings = await unfiltered.select(time_range), spill_settings(self.reader.pool.limits.memory)
+        return await Pieces(self.subject, by_key=self._is_by_key).measure(self.reader, where, all_rows, settings)
+
+    async def _count_rows_once(self, result: Result) -> Result:
+        """Replace the totals, in which a row counts for each of its attributes. Only bytes are divided among these."""
+        count = self.measures[-1]
+        measures = [count if measure.function == "bytes" else measure for measure in self.measures]
+        ungrouped = await replace(self, groups=[], measures=measures).read(result.period)
+        cells = dict(result.cells)
+        for key, total in ungrouped.cells.items():
+            if key[0] == ALL and key in cells:
+                pairs = zip(self.measures, cells[key]["measures"], total["measures"], strict=True)
+                values = [by_key if measure.function == "bytes" else once for measure, by_key, once in pairs]
+                cells[key] = cells[key] | {"n": total["n"], "measures": values}
+        return replace(result, cells=cells)
+
     async def _read(
         self, period: Period, where: SpanFilter, hashes: Sequence[int] | None, plan: _Plan, *, is_sampled: bool
     ) -> Result:
@@ -178,6 +210,7 @@ class Analysis:
         order, groups = self.parameters.order.upper(), None
         settings = spill_settings(self.reader.pool.limits.memory) if plan.is_frugal else {}
         bound = where.parameters | build.bind.parameters | {"limit": self.parameters.limit, "one_in": plan.one_in}
+        bound |= plan.compression
         bound["min_people"] = self.parameters.min_people
         bound["listed_people"] = self.parameters.min_people + 1  # one can be NOBODY
         bound["first_start"] = period.time_range.start - plan.lead

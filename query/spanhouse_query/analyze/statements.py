@@ -11,6 +11,7 @@ from typing import Any
 from spanhouse_storage.semantics.span_columns import HAS_FAILED, IS_ERROR, KEY_TIME, START_NS
 
 from spanhouse_query.analyze.names import Measure, Name
+from spanhouse_query.analyze.sizes import Pieces
 from spanhouse_query.filters import LOG, SPAN, Subject
 from spanhouse_query.filters.ast import Attribute, Field
 from spanhouse_query.filters.durations import seconds_sql
@@ -103,6 +104,7 @@ class Statements:
         self._estimated = estimated
         self._trace_columns: dict[Name, str] = {}
         self._has_own_time = any(measure.is_own_time for measure in measures)
+        self._pieces = Pieces(subject, by_key=any(name.is_key for name in groups))
         self._keys = [self._value(name) for name in groups]
         self._hash = f"cityHash64({_array(map(_without_type, self._keys))})"
         self._overlaps = " OR ".join(map(self._may_have_other_values, groups, self._keys, strict=True)) or "false"
@@ -225,6 +227,8 @@ FROM (SELECT substring({key}, 2) AS written FROM {self._source}
 
     def _may_have_other_values(self, name: Name, key: str) -> str:
         """Return a cheap condition that saves most analyses the query `other_values`."""
+        if name.is_key:
+            return "false"
         if name.owner == "trace" or (isinstance(name.target, Attribute) and not is_single(name.target)):
             return "true"
         is_list = f"left({key}, 1) IN {_LIST_TYPES}"
@@ -239,6 +243,8 @@ FROM (SELECT substring({key}, 2) AS written FROM {self._source}
 
     def _value(self, name: Name) -> str:
         """Return the expression for a value after the letter of its type, see `value_of`."""
+        if name.is_key:
+            return f"concat('s', {self._pieces.key})"
         if name.owner:
             return self._trace_columns.setdefault(name, f"of_trace{len(self._trace_columns)}")
         return first_value_of((name.target, *name.fallbacks), self.bind, self._subject)
@@ -261,6 +267,8 @@ FROM (SELECT substring({key}, 2) AS written FROM {self._source}
         match measure.function:
             case "count" | "rate":
                 return _Aggregate("sum", weight)
+            case "bytes":  # only stored spans take space, so these have no weight
+                return _Aggregate("sum", self._pieces.size, result="round(<aggregate>)")
             case "error_ratio":
                 is_error = (
                     f"{SEVERITY_LEVEL} >= {SEVERITIES.index('error')}" if self._subject is LOG else self._has_failed
@@ -294,7 +302,7 @@ FROM (SELECT substring({key}, 2) AS written FROM {self._source}
 
     def _join(self, *, has_all_values: bool = False) -> str:
         """Return the table of the subject, with the columns that come from other spans of each row's trace."""
-        source = f"{self._subject.table} AS own_rows{_CHILDREN * self._has_own_time}"
+        source = f"{self._subject.table} AS own_rows{self._pieces.join}{_CHILDREN * self._has_own_time}"
         if not self._trace_columns:
             return source
         columns, conditions = [], []

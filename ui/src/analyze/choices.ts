@@ -11,6 +11,7 @@ import { measureTitle } from "./measures";
 import type { Signal } from "./query";
 
 const UNGROUPED_FIELDS = ["duration", "body", "span_id"];
+export const ATTRIBUTE_KEY: Choice = { value: "attribute_key", text: "attribute_key", description: "a group for each attribute" };
 const FUNCTIONS = ["sum", "avg", "max", "p50", "p95", "p99"];
 /** The API does not list the types of attributes. These names suggest a quantity. */
 const QUANTITY = /tokens|size|length|bytes|count|rows|amount|total|price|cost|duration|_ms\b/i;
@@ -46,6 +47,7 @@ export function measureChoices(signal: Signal, names: readonly Choice[]): Choice
     toChoice("count", signal === "logs" ? "number of records" : "number of spans"),
     toChoice("rate", "per second"),
     toChoice("error_ratio", ""),
+    toChoice("bytes", "estimated bytes after compression"),
     ...(signal === "spans" ? durations : []),
     ...FUNCTIONS.flatMap((name) => apply([name], quantities)),
     ...apply(["distinct"], names),

@@ -28,5 +28,6 @@ export function gaugeUnit(measure: string): string {
   const [name, argument] = parseMeasure(measure);
   if (name === "rate") return "/s";
   if (name === "error_ratio") return "ratio";
+  if (name === "bytes") return "By";
   return name !== "distinct" && /^(?:(?:root\.)?duration|own_time)$/.test(argument) ? "s" : "";
 }

@@ -50,7 +50,7 @@ export function analysisChart(answer: Analysis, index: number): ChartProps {
   if (others && !isCut) series.push({ name: rowName(answer, answer.other!), values: others, isMuted: true });
   const times = pointTimes(answer.times.map((t) => ({ t })));
   // A bar would show a withheld step as zero.
-  const isAdditive = !answer.min_people && ["count", "sum"].includes(parseMeasure(measure)[0]);
+  const isAdditive = !answer.min_people && ["count", "bytes", "sum"].includes(parseMeasure(measure)[0]);
   return {
     title: measureTitle(measure) + (isCut ? `, first ${groups.length} groups` : ""),
     times,

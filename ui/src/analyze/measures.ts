@@ -1,10 +1,11 @@
 /** Measures such as `p99(duration)` in words, and their values as text. */
-import { formatCount, formatDuration, formatExactPercent, formatExactRate } from "../format";
+import { formatBytes, formatCount, formatDuration, formatExactPercent, formatExactRate } from "../format";
 
 const TITLES = new Map([
   ["count", "Count"],
   ["rate", "Rate"],
   ["error_ratio", "Error ratio"],
+  ["bytes", "Size on disk"],
   ["sum(duration)", "Total duration"],
   ["sum(own_time)", "Total own time"],
 ]);
@@ -19,6 +20,7 @@ const FORMATS: Readonly<Record<string, (value: number) => string>> = {
   ns: (value) => (value ? formatDuration(value) : "0"),
   "/s": formatExactRate,
   ratio: formatExactPercent,
+  By: formatBytes,
 };
 
 /** Split a measure into its function and its argument, which is "" if it has none. */

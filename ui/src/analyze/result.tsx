@@ -9,6 +9,7 @@ import { type Column, Table } from "../components/table";
 import { plural } from "../format";
 import { ChangeText, relativeChange } from "../pages/services/changes";
 import { selectTimeRange } from "../state/range";
+import { ATTRIBUTE_KEY } from "./choices";
 import { analysisChart, keyText, rowLink, rowName } from "./groups";
 import { AnalysisMap } from "./map";
 import { formatValue, measureTitle } from "./measures";
@@ -96,12 +97,13 @@ function measureColumn({ measures, previous_range }: Analysis, index: number): C
 }
 
 /** Return sentences about what was counted, and what is estimated or missing. */
-function describeBasis({ total, other, measures, min_people, meta }: Analysis, noun: string, sortIndex: number): string[] {
+function describeBasis({ group_by, total, other, measures, min_people, meta }: Analysis, noun: string, sortIndex: number): string[] {
   return [
     total.n > 0 && `From ${plural(total.n, `stored ${noun}`)}.`,
+    group_by.includes(ATTRIBUTE_KEY.value) && `A ${noun} is in the group of each of its attributes, with the size of that attribute.`,
     min_people && `Groups and steps of fewer than ${min_people} people are withheld. Totals leave out these groups.`,
     other && `“${measureTitle(measures[sortIndex]!.name)}” decides which groups are listed.`,
-    meta.sampling && "Spans were sampled, so values estimate the traffic before sampling. Distinct values, minima and maxima are those of stored spans.",
+    meta.sampling && "Spans were sampled, so values estimate the traffic before sampling. Sizes, distinct values, minima and maxima are those of stored spans.",
     total.n > 0 && measures.some(({ is_estimate }) => is_estimate) && "≈ marks estimates.",
   ].filter((sentence): sentence is string => Boolean(sentence));
 }

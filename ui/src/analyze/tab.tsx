@@ -14,7 +14,7 @@ import { COUNTRY_LIMIT, isCountryLabel } from "../locations/country-map";
 import { downloadCsv } from "../pages/dashboards/csv";
 import type { PanelDraft } from "../api/types";
 import { parameter, parameterValues, setParameters } from "../state/location";
-import { measureChoices, useNames } from "./choices";
+import { ATTRIBUTE_KEY, measureChoices, useNames } from "./choices";
 import { analysisRows } from "./groups";
 import { measureTitle } from "./measures";
 import { MissingAttributes } from "./missing-attributes";
@@ -66,6 +66,7 @@ export function AnalyzeTab({ parameters, query }: { parameters: TabParameters; q
   const minPeople = `${parameters.min_people || DEFAULT_MIN_PEOPLE}`;
   const names = useNames(signal);
   const measures = useMemo(() => names && measureChoices(signal, names), [names]);
+  const groupNames = useMemo(() => names && [...names, ATTRIBUTE_KEY], [names]);
   const { buttons, dialog } = useSaveActions(toPanel(parameters));
   // On Traces, the filter field shows all hints of the analysis.
   const hints = signal === "logs" && !query.isLoading ? query.data?.meta.hints?.filter((hint) => NAME_PARAMETERS.includes(hint.parameter)) : [];
@@ -80,7 +81,7 @@ export function AnalyzeTab({ parameters, query }: { parameters: TabParameters; q
           label="Group by"
           placeholder="Add a field or attribute"
           selected={splitNames(parameters.group_by)}
-          choices={names}
+          choices={groupNames}
           max={MAX_NAMES}
           set={(next) => setParameters({ group_by: next.join(",") })}
         />

@@ -8,6 +8,7 @@ import { QueryContent } from "../../components/query-content";
 import { formatBytes, formatCount, formatDuration, formatTime, plural } from "../../format";
 import { DamagedParts } from "./damaged-parts";
 import { age, DiskUsage } from "./disk-usage";
+import { Largest } from "./largest";
 import "./status.css";
 
 /** The state of the receiver and of the store. */
@@ -43,6 +44,7 @@ export function StatusPage() {
             </Card>
             <div class="stack">
               {store.data && <DiskUsage data={store.data} />}
+              <Largest />
               <Card title="Storage">
                 <Storage store={store} />
               </Card>
