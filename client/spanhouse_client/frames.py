@@ -22,7 +22,7 @@ def convert_objects(rows: _Rows, times: Collection[str]) -> pandas.DataFrame:
     frame = pandas.json_normalize(list(rows))
     for name in frame.columns.intersection(times):
         nanoseconds = pandas.Series([row[name] and int(row[name]) for row in rows], dtype=object)
-        frame[name] = pandas.to_datetime(nanoseconds, unit="ns", utc=True, errors="coerce")
+        frame[name] = pandas.to_datetime(nanoseconds, unit="ns", utc=True, errors="coerce").dt.as_unit("ns")
     return frame
 
 
@@ -54,7 +54,7 @@ def _apply_type(values: Sequence[Any], clickhouse_type: str) -> pandas.Series:
     base = match[1] if match else ""
     is_nullable = "Nullable(" in clickhouse_type
     if base.startswith("Date"):
-        return pandas.to_datetime(pandas.Series(values, dtype=object), utc=True, format="ISO8601")
+        return pandas.to_datetime(pandas.Series(values, dtype=object), utc=True, format="ISO8601").dt.as_unit("ns")
     if _INTEGER_TYPE.fullmatch(base):
         return pandas.Series(values, dtype=base if is_nullable else base.lower())
     if base.startswith(("Float", "Decimal")):
