@@ -12,7 +12,9 @@ import {
   formatFactor,
   formatPercent,
   formatRate,
+  shortenStatement,
 } from "./format";
+import SHORTENED from "./shortened-statements.json";
 
 test("durations have three digits and a suitable unit", () => {
   expect([null, 0, 950, 1_500, 12_340_000, 1_000_000_000, 90_000_000_000].map(formatDuration)).toEqual([
@@ -91,4 +93,9 @@ test("control characters and blank names are visible", () => {
     "決済 サービス",
   ]);
   expect(["", " ", "\0", "\u200b\u200f", "\u00a0\n"].map(displayName)).toEqual(Array(5).fill("(no name)"));
+});
+
+// The tests of the server read the same examples.
+test.each(SHORTENED)("%s is shortened to %s", (statement, shortened) => {
+  expect(shortenStatement(statement)).toBe(shortened);
 });

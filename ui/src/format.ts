@@ -150,7 +150,7 @@ function digits(value: number): string {
   return value >= 99.95 || Number.isInteger(value) ? String(Math.round(value)) : value.toPrecision(value < 1 ? 2 : 3);
 }
 
-/** Leave out a long list of columns, because the rest of a statement says more. */
+/** Leave out a long list of columns, because the rest of a statement says more. The server has the same rule. */
 export function shortenStatement(statement: string): string {
-  return statement.replace(/\b(SELECT) (?!COUNT\().{20,}? (FROM )/i, "$1 … $2");
+  return statement.replace(/\b(SELECT) (?!COUNT\().{20,}? (FROM )/gis, "$1 … $2");
 }

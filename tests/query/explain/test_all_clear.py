@@ -26,3 +26,15 @@ def test_percentile_needs_traces_beyond_it(compare, explain):
     answer = explain(percentile=99)
     assert answer["verdict"] == "no_data"
     assert "to compare their p99, which needs 300: 80 in the baseline" in answer["summary"]
+    assert answer["summary"].endswith("Choose longer or other ranges.")
+
+
+@pytest.mark.slow
+def test_sample_that_is_too_small_advises_a_lower_percentile(compare, monkeypatch):
+    for module in ("sample", "trace_comparison"):
+        monkeypatch.setattr(f"spanhouse_query.explain.{module}.MAX_SPANS", 40)
+
+    answer = compare(usual, percentile=99)
+
+    assert (answer["verdict"], answer["headline"]) == ("no_data", "Too few traces to compare")
+    assert answer["summary"].endswith("This is the largest sample, so choose a lower percentile.")

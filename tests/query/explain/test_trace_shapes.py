@@ -135,3 +135,13 @@ def test_exception_with_a_numeric_type_is_named(compare):
             root.events.add(name="exception", attributes=key_values(thrown))
 
     assert '"INTERNAL: no such product"' in compare(write)["summary"]
+
+
+def test_headline_of_added_calls_names_no_time(compare):
+    def write(trace):
+        queries = 12 if trace.is_window else 1
+        root = trace.root(trace.time(20) + 10 * queries)
+        for number in range(queries):
+            trace.query(root, 1 + 10 * number, 10 + 10 * number)
+
+    assert compare(write)["headline"] == "web makes more calls"

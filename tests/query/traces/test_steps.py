@@ -1,7 +1,12 @@
+import json
+from pathlib import Path
+
 import pytest
 from spanhouse_query.traces.calls import Call
-from spanhouse_query.traces.normalization import normalize
+from spanhouse_query.traces.normalization import normalize, omit_columns
 from spanhouse_query.traces.steps import find_step, is_call
+
+SHORTENED = json.loads((Path(__file__).parents[3] / "ui/src/shortened-statements.json").read_text("utf-8"))
 
 
 @pytest.mark.parametrize(
@@ -32,3 +37,8 @@ def test_taking_a_connection_is_no_call():
 def test_list_is_one_value_wherever_it_is_cut(values):
     cuts = (f"SELECT a FROM t WHERE id IN ({values[:end]}" for end in range(len(values) // 2, len(values)))
     assert {normalize(text, "postgresql") for text in cuts} == {"SELECT a FROM t WHERE id IN (?)"}
+
+
+@pytest.mark.parametrize(("statement", "shortened"), SHORTENED)
+def test_long_column_lists_but_no_counts_are_omitted_as_in_the_web_ui(statement, shortened):
+    assert omit_columns(statement) == shortened
