@@ -3,6 +3,7 @@
 import json
 import random
 import re
+import warnings
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
 from datetime import datetime, timedelta
 from functools import partial
@@ -27,6 +28,7 @@ _RECONNECT_SECONDS, _MAX_RECONNECT_SECONDS = 1.0, 15.0
 _UNAVAILABLE = (502, 503)
 _TOKEN = re.compile(r"[!-~]*")
 _COLUMN_NAME = re.compile(r'(?:"(?:[^"\\]|\\.)*"|[^,])+')  # up to the next comma outside of quotes
+_WARNING_PREFIX = "299 - "
 _TIMES_OF_SUMMARIES = ("first_seen", "last_seen", "rate_since", "rate_until")
 _FORMATS_BY_SUFFIX = {".parquet": "parquet", ".json": "otlp", ".jsonl": "otlp", ".otlp": "otlp"}
 
@@ -160,12 +162,15 @@ class Spanhouse:
 
         format: `parquet`, or `otlp` for lines of JSON. By default, the suffix of the path decides.
         An interrupted export raises OSError. It leaves no file, and does not change an existing one.
+        If data of the time range has expired or is damaged, this issues a warning.
         """
         file = Path(path)
         format = format or _FORMATS_BY_SUFFIX.get(file.suffix.lower())
         if not format:
             raise ValueError(f'{file.name} does not end in .parquet or .jsonl; pass format="parquet" or "otlp"')
         with self._open("/api/v1/export", {**parameters, "format": format}, self._timeout) as response:
+            for header in response.headers.get_all("Warning", ()):
+                warnings.warn(header.removeprefix(_WARNING_PREFIX).strip('"'), stacklevel=2)
             download(response, file)
 
     def subscribe(

@@ -8,6 +8,9 @@ from shutil import copyfileobj
 
 def download(response: HTTPResponse, path: Path) -> None:
     """Replace a file by the body of a response. Raises OSError if that breaks off, and then changes no file."""
+    path = path.resolve()
+    if path.exists() and not path.is_file():
+        raise OSError(f"{path} is no regular file, so it cannot be replaced")
     partial = path.with_name(f".{path.name}.{token_hex(4)}.partial")
     try:
         with partial.open("xb") as file:

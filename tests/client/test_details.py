@@ -1,12 +1,15 @@
-"""Spans with their attributes and events, and the types of the columns in data frames."""
+"""Spans with their attributes and events, typed data frames, SQL and exports."""
 
+import json
 import math
 import time
+from datetime import UTC, datetime, timedelta
 
+import duckdb
 import pandas
 import pytest
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
-from spanhouse_client import Event, Spanhouse
+from spanhouse_client import ApiError, Event, Spanhouse
 from spanhouse_client.rows import Rows, SqlRows
 
 from tests.support.logs import logs_request, record
@@ -74,6 +77,40 @@ def test_times_become_timestamps(spanhouse):
     ]
 
     assert set(map(str, columns)) == {TIME}
+
+
+@pytest.mark.slow
+def test_statement_needs_an_admin_and_returns_typed_columns(running, spanhouse, root):
+    owner = Spanhouse(running.url, tenant="shop", token=(running.data_dir / "owner.token").read_text())
+    statement = "SELECT name, kind, start, duration, nullIf(0.5, 0.5) AS nothing, attributes FROM spans ORDER BY start"
+
+    rows = owner.sql(statement, from_=datetime.now(UTC) - timedelta(hours=1), to="now")
+
+    frame = rows.frame()
+    assert [row["name"] for row in rows] == ["idle", "GET /", "SELECT"]
+    assert list(map(str, frame.dtypes)) == ["string", "string", TIME, "uint64", "float64", "object"]
+    assert (frame["start"][1].value, frame["attributes"][1]["zip"]) == (root.start_time_unix_nano, "007")
+    assert list(owner.sql(statement, to="now-1h").frame()) == list(frame)
+    with pytest.raises(ApiError, match="400"):
+        owner.sql("DROP TABLE spans")
+    with pytest.raises(ApiError, match=r"40[13]"):
+        spanhouse.sql(statement)
+
+
+@pytest.mark.slow
+def test_export_writes_the_format_of_the_suffix(spanhouse, tmp_path):
+    spanhouse.export(tmp_path / "calls.parquet", q="kind = client")
+    spanhouse.export(tmp_path / "logs.jsonl", signal="logs", service="web")
+
+    assert duckdb.execute("SELECT name FROM read_parquet(?)", [f"{tmp_path}/calls.parquet"]).fetchall() == [("SELECT",)]
+    (scope,) = json.loads((tmp_path / "logs.jsonl").read_text())["resourceLogs"][0]["scopeLogs"]
+    assert [line["body"] for line in scope["logRecords"]] == [{"stringValue": "hello"}]
+
+
+@pytest.mark.slow
+def test_export_warns_of_expired_data(spanhouse, tmp_path):
+    with pytest.warns(UserWarning, match="(?i)spans"):
+        spanhouse.export(tmp_path / "spans", format="otlp", from_="now-90d")
 
 
 @pytest.mark.slow

@@ -1,5 +1,6 @@
 """Exports from a server whose responses break off."""
 
+import os
 import socket
 import struct
 from contextlib import contextmanager
@@ -62,3 +63,15 @@ def test_refused_export_leaves_no_file(tmp_path):
 def test_unknown_suffix_needs_a_format(tmp_path):
     with pytest.raises(ValueError, match='pass format="parquet"'):
         Spanhouse("http://127.0.0.1:1").export(tmp_path / "spans.csv")
+
+
+def test_export_follows_a_link_and_replaces_no_pipe(tmp_path):
+    (tmp_path / "link.parquet").symlink_to("spans.parquet")
+    os.mkfifo(tmp_path / "pipe.parquet")
+
+    with answering(CHUNKED + b"0\r\n\r\n") as spanhouse:
+        spanhouse.export(tmp_path / "link.parquet")
+    with answering(CHUNKED + b"0\r\n\r\n") as spanhouse, pytest.raises(OSError, match="no regular file"):
+        spanhouse.export(tmp_path / "pipe.parquet")
+
+    assert (tmp_path / "spans.parquet").read_bytes() == b"PAR1"

@@ -13,7 +13,7 @@ export function Largest() {
       attribute: bySize("/traces", "attribute_key"),
     },
     Logs: { service: bySize("/logs", "service"), attribute: bySize("/logs", "attribute_key") },
-    Metrics: { series: link("/metrics", { "sort-metrics": "Series" }) },
+    Metrics: { series: link("/metric", { "sort-metrics": "Series" }) },
   };
   return (
     <Card title="What takes the space">
