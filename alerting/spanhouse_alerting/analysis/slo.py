@@ -1,4 +1,9 @@
-"""Service level objectives: burn rates of the error budget, and the part of it that remains."""
+"""Service level objectives: burn rates of the error budget, and the part of it that remains.
+
+With little traffic, a few failures reach a burn rate by chance. So the failures must also be significant: a service
+that just meets its objective would have that many in fewer than one of 1,000 windows. With sampling, this test is less
+strict, because it counts each stored span as all the requests that it represents.
+"""
 
 import json
 import math

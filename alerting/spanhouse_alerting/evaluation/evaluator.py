@@ -11,6 +11,9 @@ evaluated for 12:00, a call at 12:03:20 evaluates 12:01, 12:02 and 12:03. Each c
    evaluation that changes nothing seldom needs a commit.
 
 Times are in milliseconds.
+
+Two things differ while missed evaluations are made up: a rule that reads its own series sees only the samples from
+before the gap, and `missing_data` does not apply to subqueries.
 """
 
 import time

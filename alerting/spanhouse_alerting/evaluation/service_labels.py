@@ -1,4 +1,8 @@
-"""The labels `team` and `environment` that a new alert gets from the resources of its service."""
+"""The labels `team` and `environment` that a new alert gets from the resources of its service.
+
+An inhibition with `equal: [team]` still applies if one alert has an added `team` and the other has none, and the same
+holds for `environment`.
+"""
 
 import logging
 from collections.abc import Mapping

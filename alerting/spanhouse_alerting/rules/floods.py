@@ -1,4 +1,13 @@
-"""The series `traces_flood_share`: which clients cause a surge of requests, with their share of a minute's requests."""
+"""The series `traces_flood_share`: which clients cause a surge of requests, with their share of a minute's requests.
+
+Two kinds of client never count as a flood:
+
+- A caller whose share of the requests has not doubled since the calm minutes before the surge, such as a proxy.
+- A private address that also called in those minutes, in the previous peak of the last hour, or at the same time
+  yesterday, such as a recurring batch.
+
+The environments of a service are added up, and only the ten services with the steepest surges are examined.
+"""
 
 from typing import Any
 
