@@ -1,4 +1,9 @@
-"""The check `http`. Each request has a new connection, so that each run measures all phases."""
+"""The check `http`. Each request has a new connection, so that each run measures all phases.
+
+A redirect or an extracted URL with the name in the header `Host` goes to the same server as the check, unless it
+changes the scheme or the port. Like a browser, the check ignores malformed headers, but not different values of
+`Content-Length`.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The checks `tcp` and `tls`."""
+"""The checks `tcp` and `tls`.
+
+Many servers reject a client certificate only after the handshake, so a check without `reads` waits for that. It fails
+on a TLS alert. Without `writes`, it also fails if the server closes the connection silently, or greets with an error
+such as `421`. After `starttls`, a mail or FTP server must instead accept `QUIT` or `LOGOUT`.
+"""
 
 from __future__ import annotations
 

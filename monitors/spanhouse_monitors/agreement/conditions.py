@@ -9,6 +9,9 @@ A check runs in several locations. Each location has a vote, and the votes give 
 
 Each call returns all conditions that hold. A state has only the outcomes of runs. Their error messages, the details,
 need a query, so the two classes remember them from call to call. Times are in milliseconds.
+
+Most checks are briefly partial on their way down or up, so CheckPartial has a delay, during which a firing CheckDown
+continues.
 """
 
 from collections.abc import Mapping

@@ -1,4 +1,8 @@
-"""Secrets in definitions, which responses replace with a mask."""
+"""Secrets in definitions, which responses replace with a mask.
+
+Steps are matched by name. If an extracted value can decide the host of a step, the secret is kept only if the URL, the
+headers and the steps do not change at all.
+"""
 
 import json
 import re

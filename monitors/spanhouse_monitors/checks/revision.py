@@ -1,4 +1,8 @@
-"""Which results belong to the present definition of a check."""
+"""Which results belong to the present definition of a check.
+
+If a privacy rule drops the attribute `check.fingerprint`, Spanhouse cannot tell which definition an agent ran. It then
+ignores only the results from before the edit, and only until its next restart.
+"""
 
 from dataclasses import dataclass, field, replace
 
