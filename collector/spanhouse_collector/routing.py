@@ -1,4 +1,8 @@
-"""Routing of the resources of a request to the tenants that an attribute names (docs/reference/ingest.md)."""
+"""Routing of the resources of a request to the tenants that an attribute names (docs/reference/ingest.md).
+
+Rejected resources count for the tenant that the request would have without `tenant_attribute`, or else for the first
+tenant of its token.
+"""
 
 import asyncio
 import re

@@ -1,6 +1,11 @@
 """Detection of repeated requests, which are acknowledged again but not stored a second time.
 
 Exporters send the same bytes again if they get no response in time ("OTLP/HTTP Connection" in the OTLP specification).
+
+Two requests with equal log records are not always a retry, because a program can log the same line twice in a
+millisecond. So a request never counts as repeated if one of its records has no time. Neither does it if its first and
+last record have the same time, that time is in whole seconds or milliseconds, and they have no more precise observed
+time. A real retry of such a request is stored twice.
 """
 
 import asyncio

@@ -1,4 +1,10 @@
-"""Limits on the number of concurrent requests and on the memory for their bodies."""
+"""Limits on the number of concurrent requests and on the memory for their bodies.
+
+The last sixteenth of each limit is reserved for tenants that use less than a sixteenth. Over gRPC, the progress of an
+upload is not visible, so any message that takes a second counts as stalled.
+
+For a tenant that uses little, only the use of other such tenants counts towards this half.
+"""
 
 import time
 from collections import Counter

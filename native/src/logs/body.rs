@@ -1,4 +1,7 @@
 //! Attributes, and the members of JSON objects and maps, with dots in the keys of nested ones.
+//!
+//! If the keys with dots would give more than 1,024 attributes, the deepest levels stay one value each. So do all
+//! further objects of a request whose keys have reached 256 MiB.
 
 use std::borrow::Cow;
 
