@@ -10,6 +10,9 @@ A span of the same service and destination is the inner span of a processing spa
 3. It is a child of the PRODUCER span that the outer span links to, and starts during it, as in a batch of one message.
 
 In the first two cases it can start later, within the lookback, if the outer span has links and has not failed.
+
+If only some messages of a batch have an inner span, each of the others counts as one call too, unless the batch is
+sampled.
 """
 
 from collections.abc import Sequence

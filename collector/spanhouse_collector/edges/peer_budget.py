@@ -1,4 +1,9 @@
-"""The budget of external peers for each client. Calls to its other peers are stored as calls to one node."""
+"""The budget of external peers for each client. Calls to its other peers are stored as calls to one node.
+
+A new peer is compared with the rarest one, by their calls in the last day or two. Failed calls count for little, so
+that the retries to dead hosts do not displace other peers. Addresses at which a service has answered always keep their
+edge.
+"""
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping

@@ -1,4 +1,8 @@
-"""Display names of queues in different brokers, and of peers in different namespaces."""
+"""Display names of queues in different brokers, and of peers in different namespaces.
+
+Addresses of brokers are not compared. A cluster that was created anew has another id, so it counts as a second one
+until `retention_days` has passed.
+"""
 
 import re
 from collections import defaultdict

@@ -1,6 +1,9 @@
 """Names that queues and databases had before their broker, address or namespace was needed or known.
 
 Saved filters, rules and silences have these names, so they still select the node.
+
+`server="orders"` matches `orders@kafka`, and `server!="orders"` leaves it out. `server="postgresql"` matches
+`postgresql:shop`. But `server!="postgresql"` keeps that node, because it also has calls that never had the former name.
 """
 
 from dataclasses import replace

@@ -1,4 +1,21 @@
-"""Assignment of calls without a server span to the service behind their address (docs/reference/service-map.md)."""
+"""Assignment of calls without a server span to the service behind their address (docs/reference/service-map.md).
+
+The first rule that applies decides:
+
+1. Only one service has answered at the address. If an address moves to another service, the earlier one stops counting
+after two days.
+2. The address names exactly one service:
+
+- `stock` names `stock`, or Istio's `stock.shop`. Of several, it names the one in the namespace of the client.
+- `stock.shop.svc` and `stock.shop.svc.cluster.local` name `stock.shop`, or `stock` unless its `k8s.namespace.name` is
+  another one.
+- `stock.shop` and `stock.shop.svc.DOMAIN` name `stock.shop`, or `stock` with `shop` as its `k8s.namespace.name`, or
+  else as its `service.namespace`.
+- `stock-0.stock` and `stock-0.stock-headless.shop.svc` do the same, for a pod of a stateful set.
+
+With `group_by` and in the topology, these calls go to the group or instance of the service if it has only one, and
+otherwise to a node with the name of the service.
+"""
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
