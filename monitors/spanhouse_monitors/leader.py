@@ -1,4 +1,8 @@
-"""The work that only one process of a store does: it decides on checks, hosts and regions, and raises alerts."""
+"""The work that only one process of a store does: it decides on checks, hosts and regions, and raises alerts.
+
+Agents can seem silent because Spanhouse itself was not ready, so they get two minutes to deliver their waiting data. In
+that time, a check with a silent location can raise CheckDown, but it does not raise CheckPartial and does not recover.
+"""
 
 import asyncio
 import time

@@ -10,6 +10,15 @@ There are three methods:
 
 In the call graph, the keys of `first_calls` are the edges as (client, server), and peers are the nodes that are no
 services. Alerts and the graph have times in milliseconds, and queries in nanoseconds.
+
+The search calls Explain for the 20 alerting services with the most harm. Its window begins with a change in the last 15
+minutes that precedes the first alert, or else covers up to five minutes. It ends with the harm. The baseline is an
+earlier hour. The alerts narrow the search:
+
+- A service whose failing or slow calls lead to another incident is left out, unless no other remains.
+- If all alerts have the `type` `errors`, only changes that explain failures count.
+- If failures have no cause, the baseline may have them too, so the hour before it is tried.
+- A lagging queue counts only if it or its consumer has an alert.
 """
 
 from collections import Counter

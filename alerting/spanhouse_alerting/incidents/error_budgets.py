@@ -1,4 +1,8 @@
-"""The incident of an outage that has used up an error budget. Alerts of objectives can fire long after the others."""
+"""The incident of an outage that has used up an error budget. Alerts of objectives can fire long after the others.
+
+Such an alert keeps the incident open, but changes neither its title, its cause nor its duration. The next fault opens a
+new incident.
+"""
 
 from collections.abc import Iterable
 

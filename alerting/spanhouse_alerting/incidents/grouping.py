@@ -1,4 +1,13 @@
-"""The decision which groups of alerts belong to the same incident: those with one origin, or else connected ones."""
+"""The decision which groups of alerts belong to the same incident: those with one origin, or else connected ones.
+
+Alerts that the graph does not explain, such as those of users' rules for other metrics, join an open incident of their
+node and environment. They also join one if calls that have become worse, or that have an alert with `client` and
+`server`, lead from both to a common node. They never connect two origins. An incident that has only such alerts, all
+older than 15 minutes, takes no alerts about failures or latency.
+
+The kinds of harm are failures, latency and missing requests. If failures begin while a slowdown lasts, they stay in its
+incident. A relapse continues an incident, unless the origin had recovered and now fails with another error.
+"""
 
 from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence, Set

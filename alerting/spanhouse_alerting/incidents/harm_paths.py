@@ -9,6 +9,10 @@ So 10 % of the failures of `web` begin at `web`, 30 % at `auth`, and 60 % at `db
 What remains at a node can still be the effect of a fault below it, in another form. Requests time out because a call
 is slow, wait for a thread because others wait for that call, or are refused by a circuit breaker. To find origins, such
 harm is passed on too.
+
+Slow calls can be too rare for a significant change. They still count if they make up half of their client's added time,
+and that client or one of its callers is slow. A node that becomes slow while its calls fail counts as an effect of
+these, even if it has a second fault.
 """
 
 from collections import defaultdict

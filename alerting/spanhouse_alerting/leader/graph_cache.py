@@ -1,4 +1,8 @@
-"""The call graph of a tenant, which is read beside the rules, so that the grouping of alerts waits for no query."""
+"""The call graph of a tenant, which is read beside the rules, so that the grouping of alerts waits for no query.
+
+Lists may omit a new incident until the graph has been read for it, but for at most 30 s. If the graph is overdue, new
+alerts join along any known calls, and unknown services by name.
+"""
 
 import asyncio
 import logging

@@ -2,6 +2,10 @@
 
 Each test has a cumulative sum (CUSUM), which adds the evidence of each minute and never falls below 0. An episode
 begins when a sum reaches 1. A large change needs few minutes for that, and a small or rare one takes longer.
+
+Evidence is the likelihood ratio for a change beyond the threshold, counted in stored spans. The share of one minute is
+limited, so a burst is not enough. A recovery needs as many good requests as would have shown the problem. Until then,
+an episode continues while its measure stays above three quarters of the way from the usual level to the threshold.
 """
 
 from dataclasses import dataclass, fields

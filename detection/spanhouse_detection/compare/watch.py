@@ -1,4 +1,8 @@
-"""The comparison of all series of a measure with their past, one minute after the other. Times are unix seconds."""
+"""The comparison of all series of a measure with their past, one minute after the other. Times are unix seconds.
+
+The usual level is not updated from the first evidence of a change until its end. After a restart, it is computed from
+the time before each alert. The required evidence grows with the number of series.
+"""
 
 import math
 from collections.abc import Iterable, Sequence

@@ -1,4 +1,9 @@
-"""The endpoint `GET /checks`, from which agents get their checks."""
+"""The endpoint `GET /checks`, from which agents get their checks.
+
+Each check has a `fingerprint` of what it probes, which agents return in the exemplar of `probe.success`. Its `digest`
+covers the whole definition, and returns in the exemplar of `spanhouse.agent.check.ready`. Both depend on secrets, so
+the API omits these exemplars.
+"""
 
 import logging
 from collections import defaultdict

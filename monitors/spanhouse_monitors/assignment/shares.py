@@ -1,4 +1,12 @@
-"""Which agents run which checks, and which watch which other agents. Constructors are slow, lookups are fast."""
+"""Which agents run which checks, and which watch which other agents. Constructors are slow, lookups are fast.
+
+Rendezvous hashing selects the agents: all collectors make the same choice, and only the checks of an agent that comes
+or goes move. A new agent gets its checks before its first report. Until that arrives, they run on three agents.
+
+An agent that has an `address` is watched by live agents, from other zones first. An agent without a zone counts its
+location as its zone. A loopback address is watched only if all agents have one. An agent that was shut down is not
+watched, but one that fell silent is, because its watchers tell whether the host is down.
+"""
 
 import logging
 from collections import defaultdict
