@@ -1,4 +1,8 @@
-"""The search for resources that would merge: they send a series with the same labels at the same time."""
+"""The search for resources that would merge: they send a series with the same labels at the same time.
+
+- If a sender varies the order of its attributes, each order counts as a series towards `max_series`, and a rate from
+  rollups can miss the first points of each.
+"""
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
