@@ -1,4 +1,7 @@
-"""Hosts that report, but reach none of their peers and are reached by none."""
+"""Hosts that report, but reach none of their peers and are reached by none.
+
+Only results of the last five minutes count, or of about twice `peers.interval` if that is longer.
+"""
 
 from collections.abc import Collection
 
