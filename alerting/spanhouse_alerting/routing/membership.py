@@ -11,6 +11,9 @@ stored in its `Announcement`, which outlasts the alert until its end is reported
 5. `_join` makes it a member of each group that has reported it, or has to.
 
 A suppressed alert stays a member. Then news.py decides whether a group is notified, and dispatch.py when.
+
+The former incident of a moved alert is reported as resolved when it ends, or when its own alerts and the moved ones
+have all ended. After a merge, alerts stay in the group that announced them.
 """
 
 from collections import defaultdict
