@@ -1,4 +1,7 @@
-"""Use of the table `log_words`, which limits a search to the minutes and services that have its words."""
+"""Use of the table `log_words`, which limits a search to the minutes and services that have its words.
+
+All records are read in a minute that the index lacks, and in an hour in which `spanhouse delete` has removed records.
+"""
 
 import re
 from collections import defaultdict

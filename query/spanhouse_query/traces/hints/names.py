@@ -1,4 +1,8 @@
-"""Hints about attributes that no row has: `levle:error` gets the suggestion `level:error`."""
+"""Hints about attributes that no row has: `levle:error` gets the suggestion `level:error`.
+
+If the result is not empty, only the names in negated conditions and in alternatives with `or` are checked, because the
+others must exist. Spellings of one attribute, as in `db.name = a or db.namespace = a`, are not checked then.
+"""
 
 import json
 from collections.abc import Iterator
