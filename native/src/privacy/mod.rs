@@ -1,6 +1,10 @@
 //! Privacy rules for serialized requests.
 //!
 //! Python selects the rules for each key once. This module handles the common values, and passes the others to Python.
+//!
+//! These values are left to Python, which is ten to twenty times slower: log bodies other than JSON, maps, and pairs or
+//! queries within texts, if a rule changes them; unusual JSON, such as a line within a line; texts in which `scrub` may
+//! find something; and metrics whose points are merged.
 
 mod actions;
 mod attributes;
