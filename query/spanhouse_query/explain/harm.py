@@ -1,6 +1,9 @@
 """The harm to requests: more of them fail or are rejected, they take longer, or they no longer arrive.
 
 It is measured for all requests together, for those of each service and name, and for those with a slower step.
+
+Tests of ranks and shares cannot see 3 very slow requests among 18. So a third test rates how far the slowest ones
+exceed the earlier maximum, assuming a heavy tail (`outlier_z`).
 """
 
 from collections.abc import Iterator, Sequence
