@@ -1,4 +1,10 @@
-"""The leader's work for the upstream tier: it stores a revision for each period that has changed, and sends it."""
+"""The leader's work for the upstream tier: it stores a revision for each period that has changed, and sends it.
+
+- If points of a cumulative series arrive out of order, the total stays exact. A point that is older than one that was
+  sent adds nothing, so its increase stays in the later period.
+- If late hosts make a zone large enough, it stays in its former group for that period.
+- If two senders have the same zone, each has its own series (`service.instance.id`), and the fleet adds them up.
+"""
 
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
