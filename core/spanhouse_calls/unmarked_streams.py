@@ -10,8 +10,8 @@ One span of ten minutes cannot tell a stream from a call that hangs, but the his
 Requests and the edges of the map both use `unmarked_streams_sql`. It reads histograms of a month, so run it only if
 there is a long span, or a row of `red_1d` for which MAY_BE_STREAM holds. It needs the rows of all shards.
 
-The short calls of such a method keep their durations. The decision is made when a minute is rolled up, and stays for
-that minute, even if the method behaves differently later.
+The short calls of a method that counts as a stream keep their durations. For edges, the decision is made when a minute
+is rolled up. It stays for that minute, even if the method behaves differently later.
 """
 
 import math

@@ -1,9 +1,4 @@
-"""The definitions of "failing" and "slower", which all views share (docs/reference/health.md).
-
-A new installation has no history. So during the first hour of its busiest service, the first 30 seconds, two minutes
-and eight minutes also count as "before". For example, errors that begin in the third minute are compared with the first
-two, and do not become usual.
-"""
+"""The definitions of "failing" and "slower", which all views share (docs/reference/health.md)."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass

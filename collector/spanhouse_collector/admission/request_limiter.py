@@ -3,7 +3,8 @@
 The last sixteenth of each limit is reserved for tenants that use less than a sixteenth. Over gRPC, the progress of an
 upload is not visible, so any message that takes a second counts as stalled.
 
-For a tenant that uses little, only the use of other such tenants counts towards this half.
+Logs are refused from half of each limit on. For a tenant that uses little, only the use of other such tenants counts
+towards this half.
 """
 
 import time

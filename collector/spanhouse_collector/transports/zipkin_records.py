@@ -3,7 +3,7 @@
 One span may be sent as several records with its id. Client and server may also share one id. A record therefore has a
 meaning only together with the other records of its id, which may be in other requests.
 
-Two records with durations and different timestamps remain two spans. A collector remembers about 10,000 recent spans.
+Two records with durations and different timestamps remain two spans. A collector remembers only the most recent spans.
 If it knows no span of the trace, it stores a part without a time under the time of its arrival.
 """
 

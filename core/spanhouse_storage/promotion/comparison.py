@@ -2,9 +2,6 @@
 
 The target also has new data, which may belong to past days. Where a column identifies the insert of a row, each insert
 of the embedded engine must have equal rows in the target. Other tables must have at least as much.
-
-Spans, logs and the edges of the service map must have equal rows. Other tables must have at least the rows or sums of
-the embedded engine, because new data may belong to past days. Rows that expire within 15 minutes are not compared.
 """
 
 # ruff: noqa: S608 - only names and constants are inserted into statements

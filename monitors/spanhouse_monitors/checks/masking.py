@@ -1,7 +1,8 @@
 """Secrets in definitions, which responses replace with a mask.
 
-Steps are matched by name. If an extracted value can decide the host of a step, the secret is kept only if the URL, the
-headers and the steps do not change at all.
+A mask in a new definition keeps the stored secret, unless the secret could then reach another server. Steps are matched
+by name. If an extracted value can decide the host of a step, the secret is kept only if the URL, the headers and the
+steps do not change at all.
 """
 
 import json

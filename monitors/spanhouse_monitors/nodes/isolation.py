@@ -1,7 +1,4 @@
-"""Hosts that report, but reach none of their peers and are reached by none.
-
-Only results of the last five minutes count, or of about twice `peers.interval` if that is longer.
-"""
+"""Hosts that report, but reach none of their peers and are reached by none."""
 
 from collections.abc import Collection
 

@@ -1,5 +1,7 @@
 """The leader's work for the upstream tier: it stores a revision for each period that has changed, and sends it.
 
+Some special cases:
+
 - If points of a cumulative series arrive out of order, the total stays exact. A point that is older than one that was
   sent adds nothing, so its increase stays in the later period.
 - If late hosts make a zone large enough, it stays in its former group for that period.

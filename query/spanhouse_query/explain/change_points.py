@@ -10,9 +10,6 @@ the series has returned to its earlier level since. So steps 2 to 5 are left out
 
 All splits are rated at once, in arrays with the axes (measure, series, step). The input, `totals`, has four sums on
 its first axis instead: stored spans, the requests that they represent under sampling, errors, and duration.
-
-A rise has *ended* if its series has since been at the earlier level for at least two steps. Its steps are then left
-out, and the search is repeated. A rise that has ended is chosen only if no other one is still going on.
 """
 
 from typing import NamedTuple

@@ -1,4 +1,8 @@
-"""A change that points to a node, and the text of its evidence."""
+"""A change that points to a node, and the text of its evidence.
+
+A change counts as evidence if it is significant and large enough, and is strong if it meets stricter limits. Its `z` is
+its size in standard deviations. Tests count traces, not spans, because the calls of one trace are not independent.
+"""
 
 import math
 import time

@@ -13,9 +13,8 @@ Two facts about the storage shape the SQL:
 - Logs have a Bloom filter of their words. If a text has whole words, a redundant condition on them lets ClickHouse
   skip data. This filter lacks the words in lists and maps, which it only sees in base64.
 
-The index of whole words and numbers in log records does not help if a resource has the text. It lacks the words in
-OTLP's lists and maps, so all records with such values are read too. It covers only the parts that ClickHouse has
-merged, so the newest records may be read without it.
+That filter does not help if a resource has the text. It covers only the parts that ClickHouse has merged, so the newest
+records may be read without it.
 """
 
 import json

@@ -3,7 +3,7 @@
 The first rule that applies decides:
 
 1. Only one service has answered at the address. If an address moves to another service, the earlier one stops counting
-after two days.
+   after two days.
 2. The address names exactly one service:
 
 - `stock` names `stock`, or Istio's `stock.shop`. Of several, it names the one in the namespace of the client.

@@ -2,10 +2,6 @@
 
 A JSON line is restored from its layout. Without one, it is rebuilt from its members, with the level and message first.
 The spaces are unknown, and so is whether a key with dots was nested, so a search tries each of these spellings.
-
-A text that is rebuilt from the members begins with the level and the message, and ends with the ids. Because the
-original spacing is unknown, stages try this text with and without a space after `:` and `,`, and also try the message
-alone.
 """
 
 import re

@@ -1,8 +1,4 @@
-"""Translation of a selector and its pipeline to SQL. A label is only computed if a filter or the result needs it.
-
-It recognizes such a stage if it names `stdout`, `stderr`, `<stream>` or `<logtag>` after another field, or if it only
-skips three fields, as `<_> <_> <_> <line>` does.
-"""
+"""Translation of a selector and its pipeline to SQL. A label is only computed if a filter or the result needs it."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import replace

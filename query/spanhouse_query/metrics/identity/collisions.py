@@ -1,7 +1,7 @@
 """The search for resources that would merge: they send a series with the same labels at the same time.
 
-- If a sender varies the order of its attributes, each order counts as a series towards `max_series`, and a rate from
-  rollups can miss the first points of each.
+If a sender varies the order of its attributes, each order counts as a series towards `max_series`, and a rate from
+rollups can miss the first points of each.
 """
 
 from collections import defaultdict
