@@ -1,8 +1,4 @@
-"""The parts into which the time of requests is divided.
-
-A span name is rare if either range has it in fewer than two traces. The rare names of a service are compared as one
-operation, so ids in names and renamed operations cannot hide a slowdown.
-"""
+"""The parts into which the time of requests is divided."""
 
 from dataclasses import dataclass
 from typing import Literal, NamedTuple
