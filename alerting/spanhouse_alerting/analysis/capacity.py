@@ -1,4 +1,8 @@
-"""Capacities, which forecast when a series reaches its limit."""
+"""Capacities, which forecast when a series reaches its limit.
+
+A series needs data for a quarter of the horizon or half of the history, whichever is shorter, and for at least 25
+minutes. A series that reaches its limit keeps its alert, but one that has always been at its limit raises none.
+"""
 
 import math
 from collections.abc import Collection
