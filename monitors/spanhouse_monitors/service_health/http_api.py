@@ -1,4 +1,8 @@
-"""The endpoint for the health of a service."""
+"""The endpoint for the health of a service.
+
+A direct dependency is judged only by the calls of the requested service, if there are at least `min_calls` of them. Its
+status does not change that of the service. Producers and consumers depend on their queue, not on each other.
+"""
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
