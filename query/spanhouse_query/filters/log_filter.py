@@ -1,4 +1,8 @@
-"""SQL conditions on log records, built from request parameters."""
+"""SQL conditions on log records, built from request parameters.
+
+Plain text that is a single word, and no number or id, is also searched in the level as it was sent. A text with a key
+of JSON, such as `'"price":19.90'`, and a number such as `19.90` are also searched in the line as it was sent.
+"""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
