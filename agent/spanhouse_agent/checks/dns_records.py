@@ -1,7 +1,7 @@
 """The check `dns`. It uses the messages of dnspython, but not its resolver, which would ignore `targets`.
 
-The agent follows the aliases in the answer, uses no search domains, and does not validate DNSSEC. A referral to other
-servers, or an unresolved alias, fails the check. The `NS` records of a delegation count as an answer.
+It follows the aliases in the answer, uses no search domains, and does not validate DNSSEC. A referral to other servers,
+or an unresolved alias, fails the check. The `NS` records of a delegation count as an answer.
 """
 
 from __future__ import annotations

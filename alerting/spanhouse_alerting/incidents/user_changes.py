@@ -1,7 +1,7 @@
 """How the leader carries out the requests of users.
 
-If you merge two incidents, the result has the id of the older one. An acknowledged or silenced incident never passes on
-its id, because its acknowledgement or silence would then cover more alerts.
+Two merged incidents get the id of the older one. An acknowledged or silenced incident never passes on its id, because
+its acknowledgement or silence would then cover more alerts.
 """
 
 from dataclasses import replace
