@@ -11,7 +11,7 @@ import { measureTitle } from "./measures";
 import type { Signal } from "./query";
 
 const UNGROUPED_FIELDS = ["duration", "body", "span_id"];
-export const ATTRIBUTE_KEY: Choice = { value: "attribute_key", text: "attribute_key", description: "a group for each attribute" };
+export const ATTRIBUTE_KEY = { value: "attribute_key", text: "attribute_key", description: "a group for each attribute" } satisfies Choice;
 const FUNCTIONS = ["sum", "avg", "max", "p50", "p95", "p99"];
 /** The API does not list the types of attributes. These names suggest a quantity. */
 const QUANTITY = /tokens|size|length|bytes|count|rows|amount|total|price|cost|duration|_ms\b/i;

@@ -17,6 +17,8 @@ import type { Analysis, AnalysisParameters, AnalysisRow } from "./query";
 
 /** In rem. A table with more columns than fit scrolls to the side. */
 const [MIN_KEY_WIDTH, MIN_MEASURE_WIDTH] = [8, 6.25];
+/** In rem. It has room for the sign ≈. */
+const ESTIMATE_WIDTH = 7.5;
 /** The table with the default caption keeps the title of its sorted column in this parameter. */
 export const SORT = "sort-groups";
 
@@ -93,7 +95,8 @@ function measureColumn({ measures, previous_range }: Analysis, index: number): C
       </>
     );
   };
-  return { title: measureTitle(name), cell, sortValue: ({ values }) => values[index] ?? -Infinity };
+  const sortValue = ({ values }: AnalysisRow) => values[index] ?? -Infinity;
+  return { title: measureTitle(name), cell, sortValue, ...(is_estimate && { width: ESTIMATE_WIDTH }) };
 }
 
 /** Return sentences about what was counted, and what is estimated or missing. */
