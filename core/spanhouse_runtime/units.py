@@ -96,12 +96,22 @@ def humanize_duration(nanoseconds: int | None) -> str:
     return f"{nanoseconds} ns"
 
 
+def humanize_size(size: int) -> str:
+    """Return a number of bytes as rounded text, such as `12.3 MiB` or `512 B`."""
+    for unit in ("TiB", "GiB", "MiB", "KiB"):
+        if size >= _SIZE_UNITS[unit]:
+            return f"{size / _SIZE_UNITS[unit]:.1f} {unit}"
+    return f"{size} B"
+
+
 def humanize_measure(value: float | None, unit: str) -> str:
-    """Return a value of an analysis as rounded text. unit: `ns`, `ratio`, `/s` or empty."""
+    """Return a value of an analysis as rounded text. unit: `ns`, `ratio`, `/s`, `By` or empty."""
     if value is None:
         return "-"
     if unit == "ns":
         return f"{'-' * (value < 0)}{humanize_duration(round(abs(value)))}"
+    if unit == "By":
+        return humanize_size(round(value))
     if unit == "ratio":
         return f"{value * 100:.3g}%"
     return (f"{value:,.0f}" if abs(value) >= 1000 else f"{value:.4g}") + unit

@@ -1,4 +1,4 @@
-"""Formatting of tables, JSON, sizes, durations and ages for output on a terminal."""
+"""Formatting of tables, JSON, times and ages for output on a terminal."""
 
 import json
 import shlex
@@ -10,7 +10,6 @@ from typing import Any
 import click
 from spanhouse_server.terminal import escape_control_characters
 
-_SIZE_UNITS = (("TiB", 1 << 40), ("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10))
 _AGE_UNITS = (("d", 86_400), ("h", 3600), ("min", 60), ("s", 1))
 
 
@@ -51,14 +50,6 @@ def format_table(rows: Sequence[Sequence[str]]) -> str:
 def format_json(document: object) -> str:
     """Return a value as indented JSON. Control characters are escaped."""
     return escape_control_characters(json.dumps(document, indent=2, ensure_ascii=False), keep_newlines=True)
-
-
-def humanize_size(size: int) -> str:
-    """Return a number of bytes as rounded text, such as `12.3 MiB` or `512 B`."""
-    for unit, length in _SIZE_UNITS:
-        if size >= length:
-            return f"{size / length:.1f} {unit}"
-    return f"{size} B"
 
 
 def format_time(unix_nanoseconds: str | int) -> str:

@@ -5,7 +5,8 @@ import time
 
 import pytest
 from spanhouse_cli.errors import CommandError
-from spanhouse_cli.output import format_json, format_table, humanize_age, humanize_size
+from spanhouse_cli.output import format_json, format_table, humanize_age
+from spanhouse_runtime.units import humanize_size
 from spanhouse_server.terminal import escape_control_characters
 
 from tests.support.command import invoke_command

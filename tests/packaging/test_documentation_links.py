@@ -81,7 +81,7 @@ def test_references_in_all_files_lead_to_existing_files_and_headings():
 @pytest.mark.slow
 def test_index_lists_every_page():
     index, decisions = DOCS / "README.md", set(DOCS.glob("adr/*.md"))
-    assert API_PAGES <= linked_files(DOCS / "reference/api.md")
+    assert linked_files(DOCS / "reference/api.md") >= API_PAGES
     assert set(DOCS.rglob("*.md")) - decisions - linked_files(index) == {index}
     assert decisions <= linked_files(DOCS / "internals/architecture.md")
 

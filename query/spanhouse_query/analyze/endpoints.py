@@ -44,6 +44,9 @@ _INAPPLICABLE_PARAMETERS = {"spans": ("traces",), "logs": ("operation", "kind", 
 async def analyze(context: RequestContext, parameters: AnalyzeParameters) -> AnalyzeAnswer:
     analysis = prepare_analysis(context, parameters)
     period = _find_period(parameters)
+    if period.steps and await analysis.plan_runs(period.time_range):
+        context.reader.warn("The bytes come from a sample, which is too coarse for a chart. A shorter range has one.")
+        period = Period(period.time_range, range(0))
     compares = parameters.compare == "true"
     earliest = period.previous() if compares else period
     analysis = await analysis.with_units(replace(period.time_range, start=earliest.time_range.start))

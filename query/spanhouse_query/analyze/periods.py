@@ -12,7 +12,7 @@ from spanhouse_storage.semantics.span_columns import START_NS
 
 from spanhouse_query.analyze.models import AnalyzeParameters
 from spanhouse_query.analyze.names import COUNTS, Measure, Name
-from spanhouse_query.analyze.sizes import Pieces
+from spanhouse_query.analyze.sizes import Pieces, RunSample, plan_sample
 from spanhouse_query.analyze.small_steps import withhold_small_steps
 from spanhouse_query.analyze.statements import ALL, IS_NO_PART, Cells, Statements
 from spanhouse_query.filters import LOG, Subject
@@ -94,7 +94,10 @@ class Result:
 
 @dataclass(frozen=True, slots=True)
 class Analysis:
-    """A request with its parsed parts. The last measure is a count. sort: the index of a measure."""
+    """A request with its parsed parts. The last measure is a count.
+
+    sort: the index of a measure. runs: the rows to read, if not all.
+    """
 
     reader: Reader
     parameters: AnalyzeParameters
@@ -104,6 +107,7 @@ class Analysis:
     measures: Sequence[Measure]
     sort: int
     person: Name | None
+    runs: RunSample | None = None
 
     @property
     def _is_by_key(self) -> bool:
@@ -118,9 +122,20 @@ class Analysis:
                 measures = [replace(item, reads_durations=True) if item.argument == name else item for item in measures]
         return replace(self, measures=measures)
 
+    async def plan_runs(self, time_range: TimeRange) -> RunSample | None:
+        """Return the sample for an analysis of only bytes, if there are too many rows to read all their texts."""
+        if self.person or any(measure.function != "bytes" for measure in self.measures[:-1]):
+            return None
+        return await plan_sample(self.reader, self.subject, await self.select(time_range))
+
     async def read(self, period: Period, hashes: Sequence[int] | None = None) -> Result:
         """Compute the measures. hashes: of the groups that get a place, instead of the first ones."""
+        if not self.runs and (runs := await self.plan_runs(period.time_range)):
+            result = await replace(self, runs=runs).read(period, hashes)
+            return replace(result, cells={key: runs.extrapolate(cell) for key, cell in result.cells.items()})
         where = await self.select(period.time_range)
+        if self.runs:
+            where = replace(where, sql=f"{self.runs.condition} AND {where.sql}")
         is_sampled = self.subject is not LOG and await has_sampled_spans(self.reader, where)
         plan = _Plan(
             await self._measure_excess(where),

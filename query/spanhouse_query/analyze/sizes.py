@@ -26,6 +26,8 @@ from spanhouse_query.store_access.reader import Reader
 _OTHER_FIELDS = "(other fields)"
 _SEPARATOR = r"'\x1f'"
 _CODEC = "ZSTD(1)"
+MAX_READ_ROWS = 300_000
+_GRANULE_ROWS = 8192
 _MAX_CLASSES = 1000
 _SAMPLED_ROWS, _ADJACENT_ROWS = 100_000, 2048
 # Limits for the sample of one class.
@@ -82,6 +84,38 @@ _LAYOUTS = {
 }
 LABELS = frozenset(label for layout in _LAYOUTS.values() for label in layout.texts)
 """The keys of the pieces that are no attributes."""
+
+
+@dataclass(frozen=True, slots=True)
+class RunSample:
+    """Runs of adjacent rows from the whole range, between which ClickHouse reads no texts.
+
+    weight: how many rows each of them stands for.
+    """
+
+    condition: str
+    weight: float
+
+    def extrapolate(self, cell: dict[str, Any]) -> dict[str, Any]:
+        """Return the count and the sums of a cell for all rows."""
+        sums = [value and round(value * self.weight) for value in cell["measures"]]
+        return cell | {"n": round(cell["n"] * self.weight), "measures": sums}
+
+
+async def plan_sample(reader: Reader, subject: Subject, rows: SpanFilter) -> RunSample | None:
+    """Return a sample of some rows, or None if all can be read."""
+
+    async def count(condition: str) -> int:
+        (row,) = await reader.rows(f"SELECT count() AS n FROM {subject.table} WHERE {condition}", rows.parameters)
+        return int(row["n"])
+
+    all_rows = await count(rows.sql)
+    if (one_in := 1 + all_rows // MAX_READ_ROWS) == 1:
+        return None
+    # The hash of the part's name keeps its first rows from counting in each small part.
+    condition = f"(intDiv(_part_offset, {_GRANULE_ROWS}) + toUInt16(cityHash64(_part))) % {one_in} = 0"
+    sampled_rows = await count(f"{condition} AND {rows.sql}")
+    return RunSample(condition, all_rows / sampled_rows) if sampled_rows else None
 
 
 class Pieces:

@@ -13,6 +13,7 @@ from spanhouse_cli.output import echo_line, echo_meta, format_json, format_table
 EXAMPLES = """
 spanhouse analyze --group-by root.tenant.id --measure 'sum(duration)' 'kind = client'
 spanhouse analyze --group-by http.route,resource.service.version --measure 'p99(duration)' --compare
+spanhouse analyze --group-by service --measure bytes
 spanhouse analyze --signal logs --measure 'distinct(user.id)' 'severity >= error'
 """
 
@@ -21,13 +22,18 @@ spanhouse analyze --signal logs --measure 'distinct(user.id)' 'severity >= error
 @with_api
 @click.argument("words", metavar="[FILTER]...", nargs=-1)
 @click.option("--signal", type=click.Choice(["spans", "logs"]), help="What to analyze.  [default: spans]")
-@click.option("--group-by", multiple=True, metavar="NAMES", help="Up to three fields or attributes, with commas.")
+@click.option(
+    "--group-by",
+    multiple=True,
+    metavar="NAMES",
+    help="Up to three fields or attributes, with commas. attribute_key makes a group for each attribute.",
+)
 @click.option(
     "--measure",
     multiple=True,
     metavar="MEASURE",
-    help="count, rate, error_ratio, distinct(NAME), or sum, avg, min, max or a percentile of duration, own_time or an "
-    "attribute, such as p99(duration). Can be repeated.  [default: count]",
+    help="count, rate, error_ratio, bytes, distinct(NAME), or sum, avg, min, max or a percentile of duration, own_time "
+    "or an attribute, such as p99(duration). Can be repeated.  [default: count]",
 )
 @with_time_range
 @click.option("--service", metavar="NAME", help="Only spans or records of this service.")

@@ -3,13 +3,14 @@
 from pathlib import Path
 
 import click
+from spanhouse_runtime.units import humanize_size
 from spanhouse_server.configuration.settings import OPTIONS
 
 from spanhouse_cli.admin_api import connect, refuse_root
 from spanhouse_cli.api import Api
 from spanhouse_cli.errors import CommandError
 from spanhouse_cli.flags import COMMON_STORE_OPTIONS, GroupedCommand, with_configuration
-from spanhouse_cli.output import echo_line, format_time, humanize_size
+from spanhouse_cli.output import echo_line, format_time
 from spanhouse_cli.server_url import CommandConfiguration
 from spanhouse_cli.store_tasks import STORE_OPTIONS, connect_for_task, report, reporting_errors
 

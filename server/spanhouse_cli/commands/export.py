@@ -12,11 +12,12 @@ from pathlib import Path
 from typing import IO
 
 import click
+from spanhouse_runtime.units import humanize_size
 
 from spanhouse_cli.api import Api, with_api
 from spanhouse_cli.errors import InvalidConfiguration
 from spanhouse_cli.flags import GroupedCommand, with_time_range
-from spanhouse_cli.output import echo_line, humanize_size
+from spanhouse_cli.output import echo_line
 
 EXAMPLES = """
 spanhouse export --from now-1d spans.parquet

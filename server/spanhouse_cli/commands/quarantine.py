@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 from spanhouse_runtime.durations import parse_duration_s
+from spanhouse_runtime.units import humanize_size
 from spanhouse_server import runtime_file
 from spanhouse_server.configuration.loading import Configuration
 from spanhouse_server.configuration.settings import Settings
@@ -13,7 +14,7 @@ from spanhouse_server.terminal import escape_control_characters
 
 from spanhouse_cli.errors import CommandError
 from spanhouse_cli.flags import CommandGroup, GroupedCommand, with_configuration
-from spanhouse_cli.output import format_json, format_table, format_time, humanize_size
+from spanhouse_cli.output import format_json, format_table, format_time
 
 if TYPE_CHECKING:
     from spanhouse_collector.quarantine.entries import QuarantineDirectory, QuarantineEntry

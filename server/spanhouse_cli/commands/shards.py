@@ -4,12 +4,13 @@ from contextlib import closing
 from typing import TYPE_CHECKING, Any
 
 import click
+from spanhouse_runtime.units import humanize_size
 from spanhouse_server.configuration.loading import Configuration
 from spanhouse_server.configuration.settings import STORE, options_in
 
 from spanhouse_cli.errors import CommandError, InvalidConfiguration
 from spanhouse_cli.flags import COMMON_STORE_OPTIONS, GroupedCommand, with_configuration
-from spanhouse_cli.output import format_json, format_table, humanize_size
+from spanhouse_cli.output import format_json, format_table
 
 if TYPE_CHECKING:
     from spanhouse_storage.cluster_admin.overview import ServerState

@@ -7,11 +7,12 @@ from dataclasses import replace
 from typing import Any
 
 import click
+from spanhouse_runtime.units import humanize_size
 from spanhouse_server.configuration.sources import TOKEN_VARIABLE
 
 from spanhouse_cli.errors import CommandError
 from spanhouse_cli.flags import GroupedCommand, with_configuration
-from spanhouse_cli.output import format_age, format_json, format_table, format_time, humanize_size
+from spanhouse_cli.output import format_age, format_json, format_table, format_time
 from spanhouse_cli.running_server import Server, find_server
 from spanhouse_cli.server_url import CommandConfiguration
 

@@ -216,3 +216,18 @@ def test_gauge_has_the_bytes_of_its_window(service, tenant):
 
     values = {series["metric"]["attribute_key"]: float(series["value"][1]) for series in result}
     assert values["token"] == pytest.approx(sizes(service, tenant, "attribute_key")["token"], rel=0.01)
+
+
+@pytest.mark.slow
+def test_many_rows_are_sampled_and_have_no_chart(service, monkeypatch):
+    store_spans(service, tenant := fresh_tenant(), [bare, tokens], rows=25_000)
+    whole = sizes(service, tenant, "service")
+    monkeypatch.setattr("spanhouse_query.analyze.sizes.MAX_READ_ROWS", 20_000)
+
+    answer = service.get(PATH, {"measure": "bytes", "group_by": "attribute_key", "series": "true"}, tenant=tenant)
+
+    assert sizes(service, tenant, "service") == pytest.approx(whole, rel=0.15)
+    assert answer["total"]["values"] == [pytest.approx(sum(whole.values()), rel=0.15)]
+    assert answer["total"]["n"] == pytest.approx(50_000, rel=0.3)  # a merge can move the runs
+    assert answer["times"] == []
+    assert "sample" in answer["meta"]["warnings"][0]

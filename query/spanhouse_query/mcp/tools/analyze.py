@@ -19,7 +19,8 @@ class AnalyzeArguments(EnvironmentArguments):
     q: str = ""
     group_by: str = Field("", description="Example: `service,http.route,root.customer.id`")
     measures: str = Field(
-        "count", description="The first sorts. Example: `p99(duration),sum(own_time),error_ratio,distinct(user.id)`"
+        "count",
+        description="The first sorts. Example: `p99(duration),sum(own_time),error_ratio,bytes,distinct(user.id)`",
     )
     limit: int = Field(10, ge=1, le=200)
 
