@@ -106,7 +106,7 @@ function describeType(schema, homes) {
   }
   const limits = Object.entries(LIMITS)
     .filter(([key]) => key in schema)
-    .map(([key, words]) => `${words} ${schema[key].toLocaleString("en", { maximumFractionDigits: 20 })}`);
+    .map(([key, words]) => `${words} ${formatNumber(schema[key])}`);
   const type = [schema.type ?? "any"].flat().join(" or ");
   return limits.length ? `${type} (${limits.join(", ")})` : type;
 }
@@ -116,6 +116,8 @@ function describeElement(schema, homes) {
   const description = describeType(schema, homes);
   return schema.anyOf || schema.oneOf || Array.isArray(schema.type) ? `(${description})` : description;
 }
+
+const formatNumber = (number) => (Number.isInteger(number) ? BigInt(number).toLocaleString("en") : number);
 
 const asCode = (value) => `\`${typeof value === "string" && value ? value : JSON.stringify(value)}\``;
 
