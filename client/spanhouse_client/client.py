@@ -30,7 +30,8 @@ _TOKEN = re.compile(r"[!-~]*")
 _COLUMN_NAME = re.compile(r'(?:"(?:[^"\\]|\\.)*"|[^,])+')  # up to the next comma outside of quotes
 _WARNING_PREFIX = "299 - "
 _TIMES_OF_SUMMARIES = ("first_seen", "last_seen", "rate_since", "rate_until")
-_FORMATS_BY_SUFFIX = {".parquet": "parquet", ".json": "otlp", ".jsonl": "otlp", ".otlp": "otlp"}
+_FORMATS_BY_SUFFIX = {".parquet": "parquet", ".json": "otlp", ".jsonl": "otlp", ".ndjson": "otlp", ".otlp": "otlp"}
+_EXPORT_TIMEOUT = 3600.0  # the server sends nothing while a filter finds nothing
 
 
 class ApiError(Exception):
@@ -168,7 +169,9 @@ class Spanhouse:
         format = format or _FORMATS_BY_SUFFIX.get(file.suffix.lower())
         if not format:
             raise ValueError(f'{file.name} does not end in .parquet or .jsonl; pass format="parquet" or "otlp"')
-        with self._open("/api/v1/export", {**parameters, "format": format}, self._timeout) as response:
+        with self._open(
+            "/api/v1/export", {**parameters, "format": format}, max(self._timeout, _EXPORT_TIMEOUT)
+        ) as response:
             for header in response.headers.get_all("Warning", ()):
                 warnings.warn(header.removeprefix(_WARNING_PREFIX).strip('"'), stacklevel=2)
             download(response, file)

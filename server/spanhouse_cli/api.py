@@ -21,6 +21,7 @@ from spanhouse_cli.server_url import CommandConfiguration
 
 JSON_FLAG = click.option("--json", "as_json", is_flag=True, help="Print the response of the server.")
 _TIMEOUT_SECONDS = 300.0
+_STREAM_TIMEOUT_SECONDS = 3600.0  # an export sends nothing while its filter finds nothing
 _MAX_RETRY_SECONDS = 30
 
 
@@ -68,7 +69,7 @@ class Api:
         """
         server, target = find_server(self.configuration), _add_query(path, parameters)
         method = "GET" if body is None else "POST"
-        with server.open(method, target, _encode(body), self._headers("*/*"), _TIMEOUT_SECONDS) as response:
+        with server.open(method, target, _encode(body), self._headers("*/*"), _STREAM_TIMEOUT_SECONDS) as response:
             if response.status_code != 200:
                 raise _read_error(server.url, target, response.status_code, response.read())
             yield response.headers, response.iter_bytes()

@@ -19,6 +19,7 @@ from spanhouse_cli.errors import InvalidConfiguration
 from spanhouse_cli.server_url import CommandConfiguration, parse_url
 
 CONFIG_HELP = f"YAML file with options; environment variables and flags override it.  [env: {CONFIG_VARIABLE}]"
+_SELECTING_VARIABLES = ("SPANHOUSE_DATA_DIR", "SPANHOUSE_HTTP", "SPANHOUSE_STORE")
 _URL_HELP = f"A Spanhouse on another machine. Its API token is in {TOKEN_VARIABLE}.  [env: {URL_VARIABLE}]"
 # What `--help` shows of the commands that have many options.
 COMMON_STORE_OPTIONS = ("data_dir", "http", "store", "store_user", "store_password_file", "store_database")
@@ -178,11 +179,17 @@ def with_configuration(
 
 def _select_url(url_flag: str | None, flags: Mapping[str, str | None], config: Path | None) -> str:
     """Return the URL in the flag, or else that in the environment unless other flags select a Spanhouse."""
-    other_flags = [OPTIONS[name].flag for name in ("data_dir", "http", "store") if flags.get(name) is not None]
+    selectors = [option for name, option in OPTIONS.items() if name in ("data_dir", "http") or name.startswith("store")]
+    other_flags = [option.flag for option in selectors if flags.get(option.name) is not None]
     if url_flag is not None and other_flags:
         raise click.UsageError(f"a URL cannot be combined with {other_flags[0]}")
     if url_flag is None and (other_flags or config or not os.environ.get(URL_VARIABLE)):
         return ""
+    other_variables = [name for name in (*_SELECTING_VARIABLES, CONFIG_VARIABLE) if os.environ.get(name)]
+    if url_flag is None and other_variables:
+        raise InvalidConfiguration(
+            f"both {URL_VARIABLE} and {other_variables[0]} select a Spanhouse; choose one with --url or --data-dir"
+        )
     try:
         return parse_url(os.environ[URL_VARIABLE] if url_flag is None else url_flag)
     except ValueError as error:

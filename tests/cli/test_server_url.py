@@ -153,3 +153,12 @@ def test_stream_raises_the_errors_of_a_request(api, status, error):
 def test_stream_that_breaks_off_is_an_error(api):
     with pytest.raises(CommandError, match="broke off"), api.stream("/cut") as (_, chunks):
         list(chunks)
+
+
+def test_url_in_the_environment_does_not_silently_replace_another_selection(tmp_path):
+    environment = {"SPANHOUSE_URL": "http://127.0.0.1:1", "SPANHOUSE_DATA_DIR": str(tmp_path)}
+
+    result = invoke_command("delete", "--tenant=shop", "--yes", **environment)
+
+    assert result.returncode == 2
+    assert "both SPANHOUSE_URL and SPANHOUSE_DATA_DIR" in result.stderr

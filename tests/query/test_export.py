@@ -35,10 +35,15 @@ def read_parquet(export, tmp_path):
     return read_parquet
 
 
+def change_formats(monkeypatch, **changes):
+    for name, format_ in endpoints._FORMATS.items():
+        monkeypatch.setitem(endpoints._FORMATS, name, format_._replace(**changes))
+
+
 @pytest.fixture
 def small_slices(monkeypatch):
     monkeypatch.setattr(slices, "WINDOW_ROWS", 70)
-    monkeypatch.setattr(endpoints, "_SLICE_ROWS", {"parquet": 19, "otlp": 19})
+    change_formats(monkeypatch, slice_rows=19)
 
 
 def items_in(response, signal):
@@ -52,6 +57,7 @@ def items_in(response, signal):
 
 def test_parquet_has_typed_columns(service, tenant, read_parquet):
     item = span("pay", start=START + 1, duration=5, attributes={"user": "größe"})
+    item.attributes.extend(key_values({"user": "again"}))
     item.events.add(name="retry", time_unix_nano=START, attributes=key_values({"attempt": 2}))
     service.feed([request({"cart": [item]}, environment="prod")], tenant=tenant)
 
@@ -96,10 +102,22 @@ def test_slices_have_each_log_record_once(service, tenant, read_parquet, export)
 def test_slice_with_large_rows_is_divided(service, tenant, read_parquet, export, monkeypatch):
     spans = [span(str(number), start=START, attributes={"text": f"{number:x>100000}"}) for number in range(300)]
     service.feed([request({"cart": spans})], tenant=tenant)
-    monkeypatch.setattr(endpoints, "_SLICE_COPIES", {"parquet": 50, "otlp": 50})
+    change_formats(monkeypatch, slice_copies=50)
 
     assert read_parquet("count(DISTINCT attributes['text']), count()") == [(300, 300)]
     assert len(items_in(export(format="otlp"), "spans")) == 300
+
+
+def test_huge_span_is_exported_and_does_not_shrink_later_slices(service, tenant, export, monkeypatch):
+    huge = span("huge", start=START, attributes={f"text {number}": "x" * 1_800_000 for number in range(6)})
+    small = [span(start=START + 100 * SECOND + number) for number in range(50)]
+    service.feed([request({"cart": [huge, span(start=START, parent=huge), *small]})], tenant=tenant)
+    monkeypatch.setattr(slices, "WINDOW_ROWS", 6)
+
+    response = export(format="otlp")
+
+    assert len(items_in(response, "spans")) == 52
+    assert len(response.content.splitlines()) == 3
 
 
 def test_filters_select_spans_or_whole_traces(service, tenant, read_parquet, monkeypatch):
@@ -118,6 +136,7 @@ def test_filters_select_spans_or_whole_traces(service, tenant, read_parquet, mon
 
     assert read_parquet("name, count() OVER ()", q="status = error")[-1] == ("child", 10)
     assert read_parquet("count(), count(DISTINCT trace_id)", traces="status = error") == [(20, 10)]
+    assert read_parquet("count()", q='parent(operation = "root")') == [(40,)]
     assert read_parquet("count()", signal="logs", traces="status = error") == [(10,)]
     assert read_parquet("DISTINCT name", service="web") == read_parquet("DISTINCT name", environment="a") == [("root",)]
     assert read_parquet("count()", to=str(START + 20 * SECOND)) == [(2,)]

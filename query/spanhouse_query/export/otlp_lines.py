@@ -22,7 +22,7 @@ from spanhouse_query.traces.otlp_json import (
     scope_json,
     without_defaults,
 )
-from spanhouse_query.traces.resources import StoredResource, group_by_resource, read_resources, read_span_resources
+from spanhouse_query.traces.resources import StoredResource, group_by_resource, read_span_resources
 from spanhouse_query.traces.stored_spans import Scope, SpanLines, TypedAttributes, spans_sql
 
 MEDIA_TYPE = "application/jsonl"
@@ -33,7 +33,7 @@ _OTHER_LOG_COLUMNS = "scope_version, scope_attributes, scope_attribute_types, fl
 _HAS_NO_TIME = 2  # a bit of `marks`
 
 
-async def read_spans(context: RequestContext, settings: Settings, where: Condition) -> bytes:
+async def read_spans(context: RequestContext, where: Condition, settings: Settings) -> bytes:
     sql = spans_sql(where.sql, ALL_COLUMNS, clause="WHERE")
     lines = await context.reader.json_lines(sql, settings=settings, **where.parameters)
     spans = await to_thread.run_sync(SpanLines(lines, ALL_COLUMNS).parse)
@@ -48,11 +48,11 @@ async def read_spans(context: RequestContext, settings: Settings, where: Conditi
     return await to_thread.run_sync(encode)
 
 
-async def read_logs(context: RequestContext, settings: Settings, where: Condition) -> bytes:
+async def read_logs(context: RequestContext, where: Condition, settings: Settings) -> bytes:
     sql = f"SELECT ({RECORD_COLUMNS}), {_OTHER_LOG_COLUMNS} FROM logs WHERE {where.sql}"
     lines = await context.reader.json_lines(sql, settings=settings, **where.parameters)
     rows = await to_thread.run_sync(lambda: [(parse_record(row), *rest) for row, *rest in map(orjson.loads, lines)])
-    resources = await read_resources(context, {row[0].resource_id for row in rows}, LOG.resources)
+    resources = await read_span_resources(context, (row[0] for row in rows), LOG.resources)
     batches = batched(rows, _ROWS_PER_LINE, strict=False)
     return await to_thread.run_sync(lambda: b"".join(_encode_logs(batch, resources) for batch in batches))
 

@@ -31,6 +31,10 @@ class JoinedParquet:
         self._rows = 0
         self._size = 0
 
+    @property
+    def is_empty(self) -> bool:
+        return not self._size
+
     def add(self, file: bytes) -> bytes:
         """Return the next bytes of the joined file."""
         footer_end = len(file) - len(_MAGIC) - _LENGTH_BYTES

@@ -184,13 +184,18 @@ def member_at(path: str) -> str:
 
 
 def readable_attributes(prefix: str = "") -> str:
-    """Return SQL for `attributes` as a map of strings, with lists and maps as JSON. prefix: such as `s.`."""
+    """Return SQL for `attributes` as a map of strings, with lists and maps as JSON. prefix: such as `s.`.
+
+    Of a key that occurs twice, the first value counts, as in filters. Readers of Parquet refuse such a map.
+    """
     attributes, types = f"{prefix}attributes", f"{prefix}attribute_types"
     texts = f"""arrayMap(
         (stored, letter) -> if(letter IN {NESTED_TYPES}, {_to_json("stored", "letter")}, stored),
         mapValues({attributes}), splitByString('', {types}::String))"""
-    converted = f"mapFromArrays(mapKeys({attributes})::Array(String), {texts})"
-    return f"if(match({types}, '[{''.join(NESTED_TYPES)}]'), {converted}, {attributes}::Map(String, String))"
+    keys = f"mapKeys({attributes})"
+    pairs = f"arrayFilter((pair, occurrence) -> occurrence = 1, arrayZip({keys}, {texts}), arrayEnumerateUniq({keys}))"
+    is_plain = f"NOT match({types}, '[{''.join(NESTED_TYPES)}]') AND arrayUniq({keys}) = length({attributes})"
+    return f"if({is_plain}, {attributes}::Map(String, String), {pairs}::Map(String, String))"
 
 
 def _to_json(text: str, letter: str) -> str:

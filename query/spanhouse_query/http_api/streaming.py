@@ -9,7 +9,11 @@ _MIN_STREAMED_BYTES = 1 << 19
 
 
 async def stream_response(
-    chunks: AsyncIterator[bytes], media_type: str = "application/json", headers: Mapping[str, str] | None = None
+    chunks: AsyncIterator[bytes],
+    media_type: str = "application/json",
+    headers: Mapping[str, str] | None = None,
+    *,
+    min_streamed_bytes: int = _MIN_STREAMED_BYTES,
 ) -> Response:
     """Return a response after its first chunks are generated, so that an early error has its own status.
 
@@ -18,7 +22,7 @@ async def stream_response(
     start = bytearray()
     async for chunk in chunks:
         start += chunk
-        if len(start) >= _MIN_STREAMED_BYTES:
+        if len(start) >= min_streamed_bytes:
             break
     else:
         return Response(bytes(start), headers=headers, media_type=media_type)

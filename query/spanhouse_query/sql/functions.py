@@ -9,7 +9,7 @@ import re
 _OPERATORS = """
     plus minus multiply divide modulo negate intDiv intDivOrZero moduloOrZero positiveModulo mod
     equals notEquals less greater lessOrEquals greaterOrEquals isNotDistinctFrom isDistinctFrom and or not xor
-    like notLike ilike notILike isNull isNotNull exists CAST accurateCastOrNull tuple tupleElement untuple grouping
+    like notLike ilike notILike isNull isNotNull exists tuple tupleElement untuple grouping
     if multiIf caseWithExpression coalesce ifNull nullIf assumeNotNull toNullable greatest least throwIf toTypeName
 """
 _NUMBERS = """
@@ -34,8 +34,8 @@ _URLS = """
     toIPv4 toIPv4OrNull toIPv6 toIPv6OrNull isIPv4String isIPv6String isIPAddressInRange
 """
 _JSON = """
-    isValidJSON JSONHas JSONLength JSONType JSONExtract JSONExtractString JSONExtractInt JSONExtractUInt
-    JSONExtractFloat JSONExtractBool JSONExtractRaw JSONExtractArrayRaw JSONExtractKeys JSONExtractKeysAndValues
+    isValidJSON JSONHas JSONLength JSONType JSONExtractString JSONExtractInt JSONExtractUInt
+    JSONExtractFloat JSONExtractBool JSONExtractRaw JSONExtractArrayRaw JSONExtractKeys
     JSON_VALUE JSON_QUERY JSON_EXISTS simpleJSONExtractString simpleJSONExtractInt simpleJSONExtractFloat toJSONString
 """
 _TIMES = """
@@ -85,6 +85,8 @@ HIGHER_ORDER = _names(_HIGHER_ORDER)
 """Those whose first of several arguments is a function."""
 MEMBERSHIP = _names("in notIn")
 """Those whose second argument can be a table."""
+CONVERSIONS = _names("CAST accurateCastOrNull JSONExtract JSONExtractKeysAndValues")
+"""Those whose last argument is a type."""
 AGGREGATES = _names(_AGGREGATES)
 FUNCTIONS = (
     _names(_OPERATORS, _NUMBERS, _TEXTS, _URLS, _JSON, _TIMES, _COLLECTIONS, _WINDOWS)
@@ -92,6 +94,7 @@ FUNCTIONS = (
     | {form % unit for unit in _names(_UNITS) for form in ("tointerval%s", "add%ss", "subtract%ss")}
     | HIGHER_ORDER
     | MEMBERSHIP
+    | CONVERSIONS
     | AGGREGATES
 )
 

@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 
-from spanhouse_storage import QueryPool, StoreError
+from spanhouse_storage import QueryPool, QueryTooLarge, StoreError
 from spanhouse_storage.engine.interface import Settings
 from spanhouse_storage.errors import statement_fault
 from spanhouse_storage.sql import identifier, literal
@@ -33,6 +33,8 @@ _OUTPUT: Settings = {
 }
 _ALL_ROWS = 1 << 63
 _RESULT_COPIES = 8
+# This is a name, but people who know the filter language write text in this way.
+_DOUBLE_QUOTED = re.compile(r'"(?:[^"\\]|\\.)*"')
 _PLACEHOLDER = re.compile(r"\{(tenant|from|to):\w+\}")
 
 
@@ -47,7 +49,7 @@ class Statement:
 async def remove_literals(pool: QueryPool, text: str) -> str:
     """Return a text with `?` in place of its literals. It need not be valid SQL."""
     (row,) = (await pool.rows("SELECT normalizeQuery({text:String}) AS shape", {"text": text})).rows
-    return str(row["shape"])
+    return _DOUBLE_QUOTED.sub("?", row["shape"])
 
 
 async def check_statement(pool: QueryPool, text: str) -> Statement:
@@ -71,9 +73,12 @@ async def run_statement(pool: QueryPool, statement: Statement, tenant: str, time
     # Bound values would make the driver search the user's text for placeholders.
     definitions = _PLACEHOLDER.sub(lambda match: values[match[1]], definitions)
     sql = f"WITH {definitions} {statement.query}" if definitions else statement.query
-    settings = {**_OUTPUT, "max_result_bytes": pool.limits.memory // _RESULT_COPIES, **_READ_ONLY}
+    max_bytes = pool.limits.memory // _RESULT_COPIES
+    settings = {**_OUTPUT, "max_result_bytes": max_bytes, **_READ_ONLY}
     with _explain_faults():
         result = await pool.raw(sql, None, tenant, output="JSONCompactEachRowWithNamesAndTypes", settings=settings)
+    if len(result) > max_bytes:  # ClickHouse counts a constant only once
+        raise QueryTooLarge("the result is too large")
     return result.splitlines()
 
 

@@ -19,7 +19,7 @@ import re
 from dataclasses import dataclass, field
 
 from spanhouse_query.http_api.problems import Problem
-from spanhouse_query.sql.functions import HIGHER_ORDER, MEMBERSHIP, is_allowed
+from spanhouse_query.sql.functions import CONVERSIONS, HIGHER_ORDER, MEMBERSHIP, is_allowed
 from spanhouse_query.sql.tables import TABLES
 
 _KINDS = {
@@ -34,6 +34,8 @@ _LINE = re.compile(r"( *)(\S+) ?(.*?)( \(alias .*?\))?(?: \(children \d+\))?")
 _QUOTED = re.compile(r"""'(?:[^'\\]|\\.)*'|`(?:[^`\\]|\\.)*`""")
 # The tree has names without quotes. With a line break or these words, a name could pass for other nodes.
 _MISLEADING_NAME = re.compile(r"^`.*(\\|\(alias|\(children)")
+# A type with the state of an aggregate would name a function, and give it any bytes to read. Escapes could hide one.
+_PLAIN_TYPE = re.compile(r"'(?!.*aggregatefunction)([\w ,()=/+-]|\\')*'", re.IGNORECASE)
 _OWN_TABLES = "the tables are spans, logs and metrics"
 
 
@@ -82,7 +84,8 @@ def check_tree(explanation: str, statement: str) -> Uses:
             _check_call(node)
 
     tables = {node.name for node in nodes if node.kind == "TableIdentifier"}
-    if any(node.kind.endswith("Asterisk") for node in nodes):
+    counted = {id(argument) for node in nodes if node.name.lower() == "count" for argument in _arguments(node)}
+    if any(node.kind.endswith("Asterisk") and id(node) not in counted for node in nodes):
         return Uses(tables, None)
     return Uses(tables, {part for node in nodes if node.kind == "Identifier" for part in node.name.split(".")})
 
@@ -104,19 +107,31 @@ def _parse(explanation: str) -> list[_Node]:
 
 def _check_table(name: str, statement: str) -> None:
     """Refuse a name that is no table of users, and no common table expression in any scope."""
-    is_defined = re.fullmatch(r"\w+", name) and re.search(rf"\b{name}`?( ?\([^()]*\))? AS \(", statement)
+    is_defined = re.fullmatch(r"[\w ]+", name) and re.search(
+        rf"\b{name}`?( ?\([^()]*\))? AS (MATERIALIZED )?\(", statement
+    )
     if name not in TABLES and not is_defined:
         raise invalid_statement(f"there is no table {name!r:.80}; {_OWN_TABLES}")
 
 
+def _arguments(call: _Node) -> list[_Node]:
+    return call.children[0].children if call.children else []
+
+
+def _is_plain_type(node: _Node) -> bool:
+    return node.kind == "Literal" and bool(_PLAIN_TYPE.fullmatch(node.name))
+
+
 def _check_call(call: _Node) -> None:
     name = call.name.lower()
-    arguments = call.children[0].children if call.children else []
+    arguments = _arguments(call)
     if name == "lambda":
         if call.has_alias:  # it would replace the function with that name, also in the definitions of the tables
             raise invalid_statement("a lambda cannot have a name; write it where it is used")
     elif not is_allowed(name):
         raise invalid_statement(f"the function {call.name!r:.80} does not exist, or is not allowed")
+    elif name in CONVERSIONS and not (arguments and _is_plain_type(arguments[-1])):
+        raise invalid_statement(f"the last argument of {call.name} must be a plain type, such as 'Float64'")
     elif name in MEMBERSHIP and any(argument.kind == "Identifier" for argument in arguments[1:]):
         raise invalid_statement("IN takes values or a SELECT, but no name; for an array, use has(array, value)")
     elif (

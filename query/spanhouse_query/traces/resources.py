@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from typing import Protocol
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.traces.stored_spans import Scope, StoredSpan, TypedAttributes
@@ -34,6 +35,16 @@ class StoredResource:
         return sum(200 + len(key) + len(value) for key, value in self.attributes.pairs)
 
 
+class SentRow(Protocol):
+    """A span or a log record."""
+
+    @property
+    def resource_id(self) -> int: ...
+
+    @property
+    def service(self) -> str: ...
+
+
 _UNKNOWN = StoredResource("", TypedAttributes([], ""), 0, "")
 
 
@@ -56,10 +67,12 @@ async def read_resources(
     return {resource_id: resource or _UNKNOWN for resource_id, resource in resources.items()}
 
 
-async def read_span_resources(context: RequestContext, spans: Iterable[StoredSpan]) -> dict[int, StoredResource]:
+async def read_span_resources(
+    context: RequestContext, spans: Iterable[SentRow], table: str = "resources"
+) -> dict[int, StoredResource]:
     """Return the resources of spans by id. A new resource is stored after its spans, and has only a name until then."""
     services = {span.resource_id: span.service for span in spans}
-    resources = await read_resources(context, services)
+    resources = await read_resources(context, services, table)
     for resource_id, service in services.items():
         if resources[resource_id] is _UNKNOWN:
             resources[resource_id] = StoredResource(service, TypedAttributes([("service.name", service)], "s"), 0, "")

@@ -48,6 +48,8 @@ def apply(api: Api, directory: Path, prune: bool, dry_run: bool) -> None:
             raise CommandError(f"{path}: a built-in dashboard or another file has the id {path.stem}; rename the file")
         contents[path.stem] = _read_dashboard(api, path)
 
+    if prune and api.configuration.url:
+        echo_line(f"Applying to {api.configuration.url}", err=True)
     suffix = " (dry run)" if dry_run else ""
     for key, content in contents.items():
         stored = api.request(f"{_PATH}/{key}") if key in stored_ids else {"dashboard": None, "revision": 0}

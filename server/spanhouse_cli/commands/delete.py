@@ -64,7 +64,7 @@ def delete(api: Api, tenant: Sequence[str], dry_run: bool, yes: bool, as_json: b
     question = "Delete this data" if body else f"Delete ALL data of the tenant {api.tenant}"
     body = body or {"tenant": api.tenant}
     answer = api.follow("/api/v1/deletions/preview", body)
-    click.echo(_describe(answer), err=as_json)
+    click.echo(_describe(answer, api.configuration.url), err=as_json)
     if not dry_run:
         if not yes and not sys.stdin.isatty():
             raise CommandError("nothing was deleted: there is no terminal for the confirmation, so add --yes")
@@ -77,7 +77,8 @@ def delete(api: Api, tenant: Sequence[str], dry_run: bool, yes: bool, as_json: b
         click.echo(format_json(answer))
 
 
-def _describe(answer: dict[str, Any]) -> str:
-    rows = [("tenant", answer["tenant"]), ("services", ", ".join(answer["services"]) or "none")]
+def _describe(answer: dict[str, Any], url: str) -> str:
+    rows = [("server", url)] if url else []
+    rows += [("tenant", answer["tenant"]), ("services", ", ".join(answer["services"]) or "none")]
     rows += [(label, f"{answer[name]:,}") for name, label in _COUNTS.items() if name != "damaged_parts"]
     return format_table([*rows, *(("note", note) for note in answer["notes"])])

@@ -152,6 +152,9 @@ def test_listed_functions_exist_and_take_no_name_of_a_function(service):
         "SELECT 1 IN `x\n    Literal 1`",
         "SELECT * FROM spans SAMPLE 0.1",
         "SELECT sumState(1)",
+        "SELECT CAST('1' AS AggregateFunction(groupBitOr, UInt8))",
+        "SELECT CAST('1', concat('Aggregate', 'Function(groupBitOr, UInt8)'))",
+        "SELECT JSONExtract('1', '`\\\\x41ggregateFunction`(groupBitOr, UInt8)')",
     ],
 )
 def test_anything_else_is_refused_before_it_runs(service, statement, tmp_path):
@@ -246,12 +249,12 @@ def test_local_request_without_credentials_is_refused(service):
 def test_audit_log_has_each_statement_without_its_literals(service, tenant):
     columns = ", ".join(f"name AS c{number}" for number in range(200))
     service.sql(f"SELECT {columns} FROM spans WHERE name = 'wombat' /* wombat */ AND duration > 4711", tenant)
-    service.sql("SELECT file($$wombat$$)", tenant)
+    service.sql('SELECT file($$wombat$$), "wombat"', tenant)
 
     records = service.owner.get("/api/v1/audit", params={"to": "now+2d"}).json()["records"]
 
     refused, allowed = (record for record in records if record["tenant"] == tenant)
-    assert (refused["outcome"], refused["target"]) == ("rejected", "POST /api/v1/sql: SELECT file(?)")
+    assert (refused["outcome"], refused["target"]) == ("rejected", "POST /api/v1/sql: SELECT file(?), ?")
     assert allowed["outcome"] == "allowed"
     assert allowed["target"].endswith("FROM spans WHERE name = ? AND duration > ?")
 

@@ -151,6 +151,7 @@ def test_range_limits_the_tables_and_is_unlimited_by_default(service, tenant, se
         ),
         ("SELECT name, count() FROM spans GROUP BY name WITH ROLLUP ORDER BY 2", [["a", 1], ["b", 2], ["", 3]]),
         ("SELECT arrayMap(x -> x * 2, [1]), CASE WHEN 1 THEN 'a' END, 0 / 0, '7'::UInt64", [[[2], "a", None, 7]]),
+        ("SELECT CAST(0 AS Nullable(DateTime64(3, 'Etc/GMT+1'))) IS NULL, [1]::Array(UInt8)", [[0, [1]]]),
         ("SELECT 1 INTERSECT SELECT 1", [[1]]),
     ],
 )
@@ -180,8 +181,9 @@ def test_error_names_its_cause_without_the_definitions_of_the_tables(service, st
     assert "spans_v2" not in response.text
 
 
-def test_result_beyond_the_limit_is_refused_instead_of_cut(service):
-    response = service.sql("SELECT arrayJoin(range(1000000)), leftPad(toString(rand()), 100)")
+@pytest.mark.parametrize("text", ["toString(rand())", "'constant'"])
+def test_result_beyond_the_limit_is_refused_instead_of_cut(service, text):
+    response = service.sql(f"SELECT leftPad({text}, 100000) FROM (SELECT arrayJoin(range(600)))")
 
     assert response.status_code == 422
     assert "add a LIMIT" in response.json()["detail"]
