@@ -82,7 +82,7 @@ def team(tls):
 def test_commands_reach_a_server_with_https_a_prefix_and_a_token(team, command):
     url, environment = team["SPANHOUSE_URL"], team | {"SPANHOUSE_URL": ""}
     for result in (
-        invoke_command(*command.split(), **team),
+        invoke_command(*command.split(), **team | {"SPANHOUSE_DATA_DIR": ""}),
         invoke_command(*command.split(), f"--url={url}", **environment),
         invoke_command(*command.split(), f"--http={url}", **environment),
     ):
@@ -92,13 +92,15 @@ def test_commands_reach_a_server_with_https_a_prefix_and_a_token(team, command):
 @pytest.mark.slow
 @pytest.mark.parametrize("command", ["analyze", "users list"])
 def test_url_of_the_local_server_does_not_get_the_owner_token(team, command):
-    result = invoke_command(*command.split(), **team | {"SPANHOUSE_TOKEN": ""})
+    result = invoke_command(*command.split(), "--url", team["SPANHOUSE_URL"], **team | {"SPANHOUSE_TOKEN": ""})
     assert (result.returncode, "answered 401" in result.stderr) == (1, True)
 
 
 @pytest.mark.slow
 def test_authority_and_host_name_are_verified(team, tls):
-    other_authority = invoke_command("analyze", **team | {"SSL_CERT_FILE": str(tls.path / "other-ca.pem")})
+    other_authority = invoke_command(
+        "analyze", "--url", team["SPANHOUSE_URL"], **team | {"SSL_CERT_FILE": str(tls.path / "other-ca.pem")}
+    )
     other_name = invoke_command("analyze", "--url", team["SPANHOUSE_URL"].replace("127.0.0.1", "localhost"), **team)
 
     assert (other_authority.returncode, other_name.returncode) == (1, 1)

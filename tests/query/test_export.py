@@ -136,7 +136,7 @@ def test_filters_select_spans_or_whole_traces(service, tenant, read_parquet, mon
 
     assert read_parquet("name, count() OVER ()", q="status = error")[-1] == ("child", 10)
     assert read_parquet("count(), count(DISTINCT trace_id)", traces="status = error") == [(20, 10)]
-    assert read_parquet("count()", q='parent(operation = "root")') == [(40,)]
+    assert read_parquet("count()", q='{operation = "root"} > {}') == [(80,)]
     assert read_parquet("count()", signal="logs", traces="status = error") == [(10,)]
     assert read_parquet("DISTINCT name", service="web") == read_parquet("DISTINCT name", environment="a") == [("root",)]
     assert read_parquet("count()", to=str(START + 20 * SECOND)) == [(2,)]

@@ -79,6 +79,17 @@ def test_sql_prints_a_table_in_which_text_stays_text(run):
     ]
 
 
+def test_csv_has_no_formula(run):
+    result = run("sql", "--csv", "SELECT '=1+1' AS text, -1 AS number, NULL AS nothing, 'a,\\nb' AS lines")
+
+    assert result.stdout == 'text,number,nothing,lines\n\'=1+1,-1,,"a,\nb"\n'
+
+
+@pytest.mark.parametrize("name", ["spans.parquet", "spans.jsonl"])
+def test_empty_export_says_so(run, tmp_path, name):
+    assert "has no rows" in run("export", "--service=paymnt", str(tmp_path / name)).stderr
+
+
 def test_sql_names_the_cause_of_an_error(run):
     result = run("sql", "SELECT file('owner.token')")
 
@@ -130,6 +141,7 @@ def test_file_has_the_selection(run, tmp_path):
     result = run("export", "--from=now-30d", str(file := tmp_path / "failed.parquet"), "status", "=", "error")
 
     assert "expired" in result.stderr
+    assert "Wrote" in result.stderr
     assert duckdb.sql(f"SELECT service, count() FROM '{file}' GROUP BY ALL").fetchall() == [("payment", 3)]
     assert list(tmp_path.iterdir()) == [file]
 

@@ -12,7 +12,7 @@ The price is that only the range limits what is read.
 """
 
 import re
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 
@@ -26,7 +26,8 @@ from spanhouse_query.sql.tables import COSTLY_COLUMNS, TABLES
 from spanhouse_query.store_access.time_range import TimeRange, range_parameters
 
 _READ_ONLY: Settings = {"readonly": 1}
-_OUTPUT: Settings = {
+_RESULT: Settings = {
+    "join_use_nulls": 1,  # as in standard SQL, instead of zeros and empty texts
     "date_time_output_format": "iso",
     "output_format_json_quote_64bit_integers": 0,
     "output_format_json_validate_utf8": 1,
@@ -58,10 +59,12 @@ async def check_statement(pool: QueryPool, text: str) -> Statement:
         (row,) = (await pool.rows("SELECT formatQuerySingleLine({text:String}) AS text", {"text": text})).rows
     formatted = row["text"]
     check_text(formatted)
-    with _explain_faults("only a SELECT is allowed, without FORMAT, INTO OUTFILE and {parameters}"):
-        tree = await pool.raw(f"EXPLAIN AST SELECT 1 FROM ({formatted})", output="TSVRaw", settings=_READ_ONLY)
-    # The last line is the clause with the settings of the pool, which is not a part of the subquery.
-    explanation = re.sub(r"\n {1,3}(Set|Identifier TSVRaw)(?=\n)", "", tree.decode(errors="replace"))
+    with _explain_faults(
+        f"only a SELECT is allowed, without FORMAT, INTO OUTFILE and {{parameters}}. {_list_columns(TABLES)}"
+    ):
+        tree = await pool.raw(f"EXPLAIN AST SELECT 1 FROM ({formatted})", output="TabSeparated", settings=_READ_ONLY)
+    # The outermost nodes include the settings and the format that the pool has added. Those of the user lie deeper.
+    explanation = re.sub(r"\n {1,3}(Set|Identifier TabSeparated)(?=\n)", "", tree.decode(errors="replace"))
     return Statement(f"SELECT * FROM ({formatted})", check_tree(explanation, formatted))
 
 
@@ -74,8 +77,8 @@ async def run_statement(pool: QueryPool, statement: Statement, tenant: str, time
     definitions = _PLACEHOLDER.sub(lambda match: values[match[1]], definitions)
     sql = f"WITH {definitions} {statement.query}" if definitions else statement.query
     max_bytes = pool.limits.memory // _RESULT_COPIES
-    settings = {**_OUTPUT, "max_result_bytes": max_bytes, **_READ_ONLY}
-    with _explain_faults():
+    settings = {**_RESULT, "max_result_bytes": max_bytes, **_READ_ONLY}
+    with _explain_faults(tables=statement.uses.tables):
         result = await pool.raw(sql, None, tenant, output="JSONCompactEachRowWithNamesAndTypes", settings=settings)
     if len(result) > max_bytes:  # ClickHouse counts a constant only once
         raise QueryTooLarge("the result is too large")
@@ -93,11 +96,19 @@ def _define(name: str, uses: Uses, database: str) -> str:
 
 
 @contextmanager
-def _explain_faults(detail: str = "") -> Iterator[None]:
+def _explain_faults(detail: str = "", tables: Collection[str] = ()) -> Iterator[None]:
     """Raise the errors that the statement has caused as Problem. detail: replaces the message of ClickHouse."""
     try:
         yield
     except StoreError as error:
-        if fault := statement_fault(error):
-            raise invalid_statement(detail or fault) from None
-        raise
+        if not (fault := statement_fault(error)):
+            raise
+        if "UNKNOWN_IDENTIFIER" in str(error):
+            fault += f". Text takes single quotes. {_list_columns(tables)}"
+        elif "no supertype for types String" in fault:
+            fault += ". Attributes are text; toFloat64OrNull(…) reads a number"
+        raise invalid_statement((detail or fault).strip()) from None
+
+
+def _list_columns(tables: Collection[str]) -> str:
+    return " ".join(f"{name} has {', '.join(table.columns)}." for name, table in TABLES.items() if name in tables)

@@ -29,13 +29,14 @@ _KINDS = {
     *("ExpressionList", "Function", "Identifier", "Literal", "Asterisk", "QualifiedAsterisk"),
     *("ColumnsTransformerList", "ColumnsExceptTransformer"),
 }
+_COMPARISONS = {"equals", "notequals", "less", "greater", "lessorequals", "greaterorequals"}
 _CLAUSES = {"Set": "SETTINGS", "SampleRatio": "SAMPLE", "ColumnsApplyTransformer": "APPLY"}
 _LINE = re.compile(r"( *)(\S+) ?(.*?)( \(alias .*?\))?(?: \(children \d+\))?")
 _QUOTED = re.compile(r"""'(?:[^'\\]|\\.)*'|`(?:[^`\\]|\\.)*`""")
 # The tree has names without quotes. With a line break or these words, a name could pass for other nodes.
 _MISLEADING_NAME = re.compile(r"^`.*(\\|\(alias|\(children)")
 # A type with the state of an aggregate would name a function, and give it any bytes to read. Escapes could hide one.
-_PLAIN_TYPE = re.compile(r"'(?!.*aggregatefunction)([\w ,()=/+-]|\\')*'", re.IGNORECASE)
+_PLAIN_TYPE = re.compile(r"(?!.*aggregatefunction)([\w ,()=/+-]|\\+')*", re.IGNORECASE)
 _OWN_TABLES = "the tables are spans, logs and metrics"
 
 
@@ -132,6 +133,9 @@ def _check_call(call: _Node) -> None:
         raise invalid_statement(f"the function {call.name!r:.80} does not exist, or is not allowed")
     elif name in CONVERSIONS and not (arguments and _is_plain_type(arguments[-1])):
         raise invalid_statement(f"the last argument of {call.name} must be a plain type, such as 'Float64'")
+    elif name in _COMPARISONS and any(argument.name.lower().startswith("tointerval") for argument in arguments):
+        # ClickHouse would take INTERVAL 1 SECOND for the number 1.
+        raise invalid_statement("an interval cannot be compared; duration is in nanoseconds, so a second is 1e9")
     elif name in MEMBERSHIP and any(argument.kind == "Identifier" for argument in arguments[1:]):
         raise invalid_statement("IN takes values or a SELECT, but no name; for an array, use has(array, value)")
     elif (

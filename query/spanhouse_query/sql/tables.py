@@ -16,7 +16,7 @@ from spanhouse_query.filters.nested_values import readable_attributes
 from spanhouse_query.filters.values import EVENT_NAME, SEVERITY_LEVEL
 from spanhouse_query.store_access.time_range import SENDERS_OF_RANGE, SPANS_IN_RANGE
 
-_SENDER_COLUMNS = {"environment": "r.sender_environment", "resource": "r.sender_attributes"}
+_SENDER_COLUMNS = {"environment": "ifNull(r.sender_environment, '')", "resource": "r.sender_attributes"}
 COSTLY_COLUMNS = {"attributes", "events", "links", *_SENDER_COLUMNS}
 """Those that cost time even if a statement does not use them."""
 _ATTRIBUTES = "attributes Map(String, String)"
@@ -67,7 +67,7 @@ SPANS = Table(
     "resources",
     {
         "start": _time(start_ns("s.")),
-        "duration": "s.duration",
+        "duration": f"least(s.duration, {2**63 - 1})::Int64",  # data frames subtract unsigned numbers wrongly
         "trace_id": _hex("s.trace_id"),
         "span_id": _hex("s.span_id"),
         "parent_span_id": _hex_or_empty("s.parent_span_id"),
@@ -125,7 +125,7 @@ def _select_points(table: str) -> str:
 
 METRICS = Table(
     f"""SELECT * FROM ({" UNION ALL ".join(map(_select_points, _POINTS))}) AS points
-    LEFT ANY JOIN (
+    LEFT SEMI JOIN (
         SELECT series, {", ".join(_SERIES_COLUMNS)} FROM <database>metric_series WHERE {SENDERS_OF_RANGE}
     ) AS all_series USING series""",
     SPANS_IN_RANGE,

@@ -51,9 +51,13 @@ def export(api: Api, file: Path, words: Sequence[str], **options: str | None) ->
     with _open_output(file) as output, api.stream("/api/v1/export", None, **parameters) as (headers, chunks):
         for warning in _WARNING.findall(headers.get("Warning", "")):
             echo_line(json.loads(warning), err=True)
-        size = _copy(chunks, output, int(headers.get("X-Spanhouse-Estimated-Bytes", 0)))
+        size, tail = _copy(chunks, output, int(headers.get("X-Spanhouse-Estimated-Bytes", 0)))
     time_range = f"from {parameters.get('from', 'now-1h')} to {parameters.get('to', 'now')}"
-    echo_line(f"Wrote {humanize_size(size)} of {parameters['signal']} {time_range}.", err=True)
+    # A Parquet file without rows has only its footer, whose length precedes the last of its two marks.
+    if size == 0 or (tail.endswith(b"PAR1") and size == int.from_bytes(tail[:4], "little") + 12):
+        echo_line(f"The file has no rows, because no {parameters['signal']} match {time_range}.", err=True)
+    else:
+        echo_line(f"Wrote {humanize_size(size)} of {parameters['signal']} {time_range}.", err=True)
 
 
 @contextmanager
@@ -67,6 +71,8 @@ def _open_output(path: Path) -> Iterator[IO[bytes]]:
         if signal.getsignal(number) == signal.SIG_DFL:  # nohup ignores SIGHUP
             signal.signal(number, signal.default_int_handler)
     path = path.resolve()
+    if not path.parent.is_dir():
+        raise InvalidConfiguration(f"the directory {path.parent} does not exist")
     partial = path.with_name(f".{path.name}.{os.getpid()}.partial")
     try:
         with partial.open("wb") as file:
@@ -76,15 +82,16 @@ def _open_output(path: Path) -> Iterator[IO[bytes]]:
         partial.unlink(missing_ok=True)
 
 
-def _copy(chunks: Iterable[bytes], output: IO[bytes], estimated_size: int) -> int:
-    """Write the chunks, print the progress, and return their size."""
-    size, reported_at = 0, time.monotonic()
+def _copy(chunks: Iterable[bytes], output: IO[bytes], estimated_size: int) -> tuple[int, bytes]:
+    """Write the chunks, print the progress, and return their size and their last eight bytes."""
+    size, tail, reported_at = 0, b"", time.monotonic()
     for chunk in chunks:
         size += output.write(chunk)
+        tail = (tail + chunk[-8:])[-8:]
         if time.monotonic() - reported_at >= _PROGRESS_SECONDS:
             reported_at = time.monotonic()
             total = f" of about {humanize_size(estimated_size)}" if estimated_size > size else ""
             # On a terminal, the next line overwrites this one.
             end = "\r" if sys.stderr.isatty() else "\n"
             click.echo(f"{humanize_size(size)}{total}".ljust(30) + end, nl=False, err=True)
-    return size
+    return size, tail

@@ -77,6 +77,10 @@ def test_logs_join_their_spans(service, tenant, select):
     assert select("SELECT s.name, severity, body FROM logs l JOIN spans s USING (trace_id, span_id)") == [
         ["pay", "error", "declined"]
     ]
+    assert select("SELECT body, name FROM logs LEFT JOIN spans USING span_id ORDER BY 1") == [
+        ["declined", "pay"],
+        ["idle", None],
+    ]
     assert select("select body from logs where trace_id = '' -- no trace\n;") == [["idle"]]
 
 
@@ -165,7 +169,10 @@ def test_common_statements_work(service, tenant, select, statement, rows):
 @pytest.mark.parametrize(
     ("statement", "message"),
     [
-        ("SELECT nme FROM spans", "`nme`.*Maybe you meant: \\['name'\\]$"),
+        ("SELECT nme FROM spans", "`nme`.*Maybe you meant: \\['name'\\].* spans has start, duration, "),
+        ("DESCRIBE logs", "logs has time, service, "),
+        ("SELECT 1 FROM spans WHERE duration > INTERVAL 1 SECOND", "nanoseconds"),
+        ("SELECT 1 FROM spans WHERE attributes['n'] > 500", "toFloat64OrNull"),
         ("SELECT * FORM spans", "^Syntax error.*position"),
         ("SELECT name, count() FROM spans", "name.* is not under aggregate function and not in GROUP BY"),
         ("SELECT toInt32('seven')", "^Cannot parse string 'seven' as Int32"),
