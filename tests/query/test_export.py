@@ -105,7 +105,9 @@ def test_slice_with_large_rows_is_divided(service, tenant, read_parquet, export,
     change_formats(monkeypatch, slice_copies=50)
 
     assert read_parquet("count(DISTINCT attributes['text']), count()") == [(300, 300)]
-    assert len(items_in(export(format="otlp"), "spans")) == 300
+    response = export(format="otlp")
+    assert len(items_in(response, "spans")) == 300
+    assert max(map(len, response.content.splitlines())) < 1 << 20
 
 
 def test_huge_span_is_exported_and_does_not_shrink_later_slices(service, tenant, export, monkeypatch):

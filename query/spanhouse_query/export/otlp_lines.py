@@ -1,7 +1,7 @@
 """Spans and log records as OTLP's JSON lines, each of which is a whole export request."""
 
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from itertools import batched
 from typing import Any
 
@@ -23,12 +23,12 @@ from spanhouse_query.traces.otlp_json import (
     without_defaults,
 )
 from spanhouse_query.traces.resources import StoredResource, group_by_resource, read_span_resources
-from spanhouse_query.traces.stored_spans import Scope, SpanLines, TypedAttributes, spans_sql
+from spanhouse_query.traces.stored_spans import Scope, SpanLines, StoredSpan, TypedAttributes, spans_sql
 
 MEDIA_TYPE = "application/jsonl"
 
-# By default, the OpenTelemetry Collector reads lines of up to 1 MiB.
 _ROWS_PER_LINE = 100
+_MAX_LINE_BYTES = 1 << 20  # what the OpenTelemetry Collector reads by default
 _OTHER_LOG_COLUMNS = "scope_version, scope_attributes, scope_attribute_types, flags, dropped_attributes"
 _HAS_NO_TIME = 2  # a bit of `marks`
 
@@ -39,13 +39,10 @@ async def read_spans(context: RequestContext, where: Condition, settings: Settin
     spans = await to_thread.run_sync(SpanLines(lines, ALL_COLUMNS).parse)
     resources = await read_span_resources(context, spans)
 
-    def encode() -> bytes:
-        batches = batched(spans, _ROWS_PER_LINE, strict=False)
-        return b"".join(
-            b'{"resourceSpans":[%b]}\n' % encode_json(group_by_resource(each, resources)) for each in batches
-        )
+    def encode(batch: Sequence[StoredSpan]) -> bytes:
+        return b'{"resourceSpans":[%b]}\n' % encode_json(group_by_resource(batch, resources))
 
-    return await to_thread.run_sync(encode)
+    return await to_thread.run_sync(_encode_lines, spans, encode)
 
 
 async def read_logs(context: RequestContext, where: Condition, settings: Settings) -> bytes:
@@ -53,8 +50,20 @@ async def read_logs(context: RequestContext, where: Condition, settings: Setting
     lines = await context.reader.json_lines(sql, settings=settings, **where.parameters)
     rows = await to_thread.run_sync(lambda: [(parse_record(row), *rest) for row, *rest in map(orjson.loads, lines)])
     resources = await read_span_resources(context, (row[0] for row in rows), LOG.resources)
-    batches = batched(rows, _ROWS_PER_LINE, strict=False)
-    return await to_thread.run_sync(lambda: b"".join(_encode_logs(batch, resources) for batch in batches))
+    return await to_thread.run_sync(_encode_lines, rows, lambda batch: _encode_logs(batch, resources))
+
+
+def _encode_lines[Row](
+    rows: Sequence[Row], encode: Callable[[Sequence[Row]], bytes], size: int = _ROWS_PER_LINE
+) -> bytes:
+    """Return lines of `size` rows, or of fewer where a line would be too long."""
+    lines = []
+    for batch in batched(rows, size, strict=False):
+        line = encode(batch)
+        lines.append(
+            line if len(line) < _MAX_LINE_BYTES or len(batch) == 1 else _encode_lines(batch, encode, len(batch) // 2)
+        )
+    return b"".join(lines)
 
 
 def _encode_logs(rows: Sequence[tuple[Any, ...]], resources: Mapping[int, StoredResource]) -> bytes:

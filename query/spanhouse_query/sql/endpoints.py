@@ -53,7 +53,7 @@ class SqlAnswer(Answer):
     """The result of a statement."""
 
     columns: list[SqlColumn]
-    rows: list[list[Any]] = Field(description="Times are RFC 3339 in UTC. Numbers that are not finite are null.")
+    rows: list[list[Any]] = Field(description="Times are RFC 3339 in UTC. Decimals, inf and nan are strings.")
     meta: SqlMeta
 
 

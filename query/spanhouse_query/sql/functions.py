@@ -83,7 +83,7 @@ def _names(*lists: str) -> frozenset[str]:
 
 HIGHER_ORDER = _names(_HIGHER_ORDER)
 """Those whose first of several arguments is a function."""
-MEMBERSHIP = _names("in notIn")
+MEMBERSHIP = _names("in notIn globalIn globalNotIn")
 """Those whose second argument can be a table."""
 CONVERSIONS = _names("CAST accurateCastOrNull JSONExtract JSONExtractKeysAndValues")
 """Those whose last argument is a type."""

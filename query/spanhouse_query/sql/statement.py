@@ -30,6 +30,8 @@ _RESULT: Settings = {
     "join_use_nulls": 1,  # as in standard SQL, instead of zeros and empty texts
     "date_time_output_format": "iso",
     "output_format_json_quote_64bit_integers": 0,
+    "output_format_json_quote_decimals": 1,
+    "output_format_json_quote_denormals": 1,
     "output_format_json_validate_utf8": 1,
 }
 _ALL_ROWS = 1 << 63
