@@ -9,8 +9,7 @@ from pydantic import BaseModel, Field, model_validator
 from pydantic_core import PydanticCustomError
 
 from spanhouse_query.filters import FilterError, parse_names, parse_traces
-from spanhouse_query.filters.ast import Attribute, Compare, InTrace, Node, leaves
-from spanhouse_query.filters.ast import Field as SpanField
+from spanhouse_query.filters.ast import Compare, InTrace, Node, leaves
 from spanhouse_query.filters.condition import report_readings
 from spanhouse_query.filters.literals import PATTERNS
 from spanhouse_query.filters.search import Search
@@ -26,7 +25,7 @@ from spanhouse_query.store_access.time_range import MAX_INT64, TimeRange
 from spanhouse_query.traces.empty_results import explain_result
 from spanhouse_query.traces.entries import find_arriving, read_entries
 from spanhouse_query.traces.extent import TraceExtent, locate_traces, read_extents
-from spanhouse_query.traces.matches import MatchingTrace, add_matches
+from spanhouse_query.traces.matches import Column, MatchingTrace, add_matches
 from spanhouse_query.traces.recent_traces import TraceLookup, find_newest_traces
 from spanhouse_query.traces.summaries import (
     DurationRange,
@@ -113,7 +112,8 @@ class ListParameters(SearchParameters):
     columns: str | None = Field(
         None,
         examples=["http.route,resource.host.name"],
-        description=f"Up to {_MAX_COLUMNS} attributes or fields, separated by commas, whose values to return.",
+        description=f"Up to {_MAX_COLUMNS} attributes or fields, separated by commas, whose values to return. "
+        "With the prefix `root.`, the value is that of the root span.",
     )
 
     @property
@@ -123,7 +123,7 @@ class ListParameters(SearchParameters):
         return None if self.q or self.cursor or has_durations or self.sort != "recent" else self.range.end
 
     @property
-    def column_names(self) -> list[SpanField | Attribute]:
+    def column_names(self) -> list[Column]:
         """Names in the parameter `columns`. Raises Problem if they are invalid."""
         try:
             names = parse_names(self.columns) if self.columns else []
@@ -131,7 +131,7 @@ class ListParameters(SearchParameters):
             raise filter_problem("columns", error) from error
         if len(names) > _MAX_COLUMNS:
             raise invalid_parameter("columns", f"at most {_MAX_COLUMNS} columns are allowed")
-        return names
+        return [Column.of(name) for name in names]
 
 
 class TracesAnswer(BaseModel):
