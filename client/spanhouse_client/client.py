@@ -9,7 +9,7 @@ from datetime import datetime, timedelta
 from functools import partial
 from http.client import HTTPResponse
 from itertools import zip_longest
-from os import PathLike
+from os import PathLike, environ
 from pathlib import Path
 from time import monotonic, sleep
 from typing import Any
@@ -22,6 +22,7 @@ from spanhouse_client.proxies import is_direct
 from spanhouse_client.rows import Rows, SqlRows, TraceRows
 from spanhouse_client.trace import Trace
 
+_LOCAL_URL = "http://127.0.0.1:8080"
 _MAX_PAGE_SIZE = 1000
 _KEEP_ALIVE_SECONDS = 15.0  # for how long the server can be silent in a stream
 _RECONNECT_SECONDS, _MAX_RECONNECT_SECONDS = 1.0, 15.0
@@ -49,23 +50,31 @@ class ApiError(Exception):
 class Spanhouse:
     """HTTP client that queries the data of one Spanhouse tenant.
 
-    token: an API token, if the server requires a login. tenant: by default the only one of the token, or `default`.
+    url: by default SPANHOUSE_URL, or else the server on this machine.
+    token: an API token, if the server requires a login. By default SPANHOUSE_TOKEN, unless `url` is given and differs
+        from SPANHOUSE_URL.
+    tenant: by default the only one of the token, or `default`.
     headers: additional HTTP headers for each request, for example for a proxy.
 
     Methods accept all parameters of their API endpoint (docs/reference/api.md) as keyword arguments. Write `from_`
     for the Python keyword `from`. Values can be datetime and timedelta objects. None omits a parameter, and
-    a list repeats it.
+    a list repeats it. A timedelta as `from_` or `to` is the time before now.
     """
 
     def __init__(
         self,
-        url: str = "http://127.0.0.1:8080",
+        url: str | None = None,
         *,
         tenant: str | None = None,
         token: str | None = None,
         headers: Mapping[str, str] | None = None,
         timeout: float = 30.0,
     ) -> None:
+        default_url = environ.get("SPANHOUSE_URL", "").strip().rstrip("/")
+        is_default = url is None or url.rstrip("/") == default_url
+        if token is None and is_default and "authorization" not in map(str.lower, headers or ()):
+            token = environ.get("SPANHOUSE_TOKEN")
+        url = (default_url or _LOCAL_URL) if url is None else url
         self._url = url.rstrip("/")
         self._headers = {**({"X-Scope-OrgID": tenant} if tenant else {}), **(headers or {})}
         self._token = (token or "").strip()  # as read from a file
@@ -99,17 +108,21 @@ class Spanhouse:
         rows = ({**series["group"], **point} for series in response["series"] for point in series["points"])
         return Rows(rows, response["meta"], ["t"])
 
-    def traces(self, *, limit: int = 20, columns: str | Iterable[str] | None = None, **parameters: Any) -> Rows:
-        """Return summaries of the traces that match the parameters, at most `limit`. Reads as many pages as needed.
+    def traces(
+        self, q: str | None = None, *, limit: int = 20, columns: str | Iterable[str] | None = None, **parameters: Any
+    ) -> Rows:
+        """Return summaries of the traces that match the filter `q` and the parameters, at most `limit`.
 
+        Reads as many pages as needed. `meta["truncated"]` says whether there are more.
         columns: attributes or fields. A row has them in `values`, and a data frame under their names.
         """
         listed = columns if isinstance(columns, str) else ",".join(columns or ())
-        pages = self._get_pages("/api/v1/traces", "traces", limit, {**parameters, "columns": listed or None})
-        first = next(pages)
-        traces = [*first["traces"], *(trace for page in pages for trace in page["traces"])]
+        parameters |= {"q": q, "columns": listed or None}
+        pages = list(self._get_pages("/api/v1/traces", "traces", limit, parameters))
+        is_truncated = pages[-1]["cursor"] is not None or any(page["meta"]["truncated"] for page in pages)
+        meta = {**pages[0]["meta"], "total": pages[0]["total"], "truncated": is_truncated}
         names = [name.strip() for name in _COLUMN_NAME.findall(listed)]
-        return TraceRows(traces, {**first["meta"], "total": first["total"]}, names)
+        return TraceRows([trace for page in pages for trace in page["traces"]], meta, names)
 
     def trace(self, trace_id: str) -> Trace:
         """Return a trace as a tree of spans, with their attributes and events."""
@@ -119,9 +132,12 @@ class Spanhouse:
         trace.add_details(self.get(path))
         return trace
 
-    def logs(self, *, limit: int = 100, **parameters: Any) -> Rows:
-        """Return the log records that match the parameters, at most `limit`. Reads as many pages as needed."""
-        return self._get_logs("/api/v1/logs", limit, parameters)
+    def logs(self, q: str | None = None, *, limit: int = 100, **parameters: Any) -> Rows:
+        """Return the log records that match the filter `q` and the parameters, at most `limit`.
+
+        Reads as many pages as needed. `meta["truncated"]` says whether there are more.
+        """
+        return self._get_logs("/api/v1/logs", limit, {**parameters, "q": q})
 
     def trace_logs(self, trace_id: str, *, limit: int = 1000, **parameters: Any) -> Rows:
         """Return the log records of a trace, the oldest first."""
@@ -154,7 +170,7 @@ class Spanhouse:
 
     def sql(self, statement: str, **parameters: Any) -> SqlRows:
         """Run a SELECT on `spans`, `logs` or `metrics`, from `from_` to `to`. This needs the token of an admin."""
-        body = {name.rstrip("_"): _format(value) for name, value in parameters.items() if value is not None}
+        body = {name.rstrip("_"): _format(name, value) for name, value in parameters.items() if value is not None}
         with self._open("/api/v1/sql", {}, self._timeout, {"statement": statement, **body}) as response:
             return SqlRows(json.load(response))
 
@@ -221,7 +237,7 @@ class Spanhouse:
 
     def _open(self, path: str, parameters: Mapping[str, Any], timeout: float, body: object = None) -> HTTPResponse:
         query = [
-            (name.rstrip("_"), _format(item))
+            (name.rstrip("_"), _format(name, item))
             for name, value in parameters.items()
             for item in (value if isinstance(value, list | tuple | set | frozenset) else [value])
             if item is not None
@@ -298,13 +314,18 @@ def _name_values(response: Mapping[str, Any], values: list[Any], previous: list[
     return {**dict(zip(names, values, strict=True)), **previous_values}
 
 
-def _format(value: Any) -> str:
+def _format(name: str, value: Any) -> str:
     if isinstance(value, bool):
         return str(value).lower()
     if isinstance(value, datetime):
         return value.astimezone().isoformat()
     if isinstance(value, timedelta):
-        return f"{value // timedelta(microseconds=1)}us"
+        duration = f"{value // timedelta(microseconds=1)}us"
+        if name.rstrip("_").rpartition("_")[2] not in ("from", "to"):
+            return duration
+        if value < timedelta():
+            raise ValueError(f"a timedelta as `{name}` is the time before now, so it cannot be negative")
+        return f"now-{duration}"
     return str(value)
 
 

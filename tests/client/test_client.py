@@ -74,7 +74,7 @@ def test_traces_are_read_from_several_pages(spanhouse, shop, monkeypatch):
 
     three, all_ = spanhouse.traces(limit=3), spanhouse.traces(limit=1000)
 
-    assert len(three) == 3
+    assert (len(three), three.meta["truncated"], all_.meta["truncated"]) == (3, True, False)
     assert len({trace["trace_id"] for trace in all_}) == len(all_) == all_.meta["total"] >= 4
 
 

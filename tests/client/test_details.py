@@ -145,3 +145,42 @@ def test_columns_of_a_statement_have_their_types_even_without_rows(clickhouse_ty
     assert (str(column.dtype), str(empty.dtype)) == (dtype, dtype)
     assert column[0] == (pandas.Timestamp(values[0]) if dtype == TIME else values[0])
     assert list(column.isna()) == [value is None for value in values]
+
+
+@pytest.mark.slow
+def test_filter_is_the_first_argument(spanhouse):
+    assert [trace["errors"] for trace in spanhouse.traces("status = error")] == [1]
+    assert (len(spanhouse.logs("hello")), len(spanhouse.logs("goodbye"))) == (1, 0)
+
+
+@pytest.mark.slow
+def test_cut_traces_are_truncated(spanhouse):
+    assert [spanhouse.traces(limit=limit).meta["truncated"] for limit in (1, 2)] == [True, False]
+
+
+@pytest.mark.slow
+def test_timedelta_is_the_time_before_now(spanhouse):
+    assert len(spanhouse.traces(from_=timedelta(days=1), to=timedelta())) == 2
+    assert not spanhouse.traces(from_=timedelta(days=1), to=timedelta(hours=1))
+    with pytest.raises(ValueError, match="cannot be negative"):
+        spanhouse.traces(from_=timedelta(hours=-1))
+
+
+@pytest.mark.slow
+def test_columns_can_name_the_root_or_any_span(spanhouse):
+    names = "root.zip, root.customer, trace.customer, kind, root.kind, root.resource.service.version"
+
+    (trace,) = spanhouse.traces("status = error", columns=names)
+
+    assert trace["values"] == ["007", None, "ä", "client", "server", "3"]
+    with pytest.raises(ApiError, match="can only be used in a filter"):
+        spanhouse.traces(columns="trace.duration")
+
+
+@pytest.mark.slow
+def test_column_finds_an_attribute_whose_key_begins_with_root(running):
+    parent = span("job")
+    running.export(request({"web": [parent, span("step", parent=parent, attributes={"root.cause": "dns"})]}), "keys")
+    spanhouse = Spanhouse(running.url, tenant="keys")
+
+    eventually(lambda: [trace["values"] for trace in spanhouse.traces(columns="root.cause")] == [["dns"]])
