@@ -1,6 +1,7 @@
 """The HTTP API of Spanhouse, as commands use it."""
 
 import json
+import os
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
@@ -14,7 +15,7 @@ from spanhouse_runtime.tenant import tenant_of
 from spanhouse_server.configuration.sources import TOKEN_VARIABLE
 from spanhouse_server.terminal import escape_control_characters
 
-from spanhouse_cli.errors import CommandError, Conflict, NotAllowed
+from spanhouse_cli.errors import CommandError, Conflict, InvalidRequest, NotAllowed
 from spanhouse_cli.flags import with_configuration
 from spanhouse_cli.running_server import find_server
 from spanhouse_cli.server_url import CommandConfiguration
@@ -133,9 +134,13 @@ def _read_error(url: str, target: str, code: int, response: bytes) -> CommandErr
     with suppress(ValueError, AttributeError):
         detail = json.loads(response).get("detail", detail)
     if code == 401:
+        if os.environ.get(TOKEN_VARIABLE, "").strip():
+            detail = f"the token in {TOKEN_VARIABLE} is wrong, has expired or was revoked"
         detail += f"\nSet {TOKEN_VARIABLE} to a valid API token, or use the --data-dir of the server."
-    error_type = {401: NotAllowed, 403: NotAllowed, 409: Conflict}.get(code, CommandError)
-    return error_type(f"{url}{target.partition('?')[0]} answered {code}: {detail}" if url else detail)
+    message = f"{url}{target.partition('?')[0]} answered {code}: {detail}" if url else detail
+    if code in (400, 413, 422):
+        return InvalidRequest(message, detail)
+    return {401: NotAllowed, 403: NotAllowed, 409: Conflict}.get(code, CommandError)(message)
 
 
 def parse_tenant(text: str) -> str:

@@ -19,6 +19,14 @@ class InvalidConfiguration(CommandError):
     exit_code = 2
 
 
+class InvalidRequest(CommandError):
+    """The server rejects the content of a request. detail: its reason, without the URL."""
+
+    def __init__(self, message: str, detail: str) -> None:
+        super().__init__(message)
+        self.detail = detail
+
+
 class Conflict(CommandError):
     """The server cannot do something in its current state."""
 

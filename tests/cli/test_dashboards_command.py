@@ -92,3 +92,24 @@ def test_built_in_dashboard_is_not_replaced(repository, server):
     shipped = next(entry["id"] for entry in server.get_json("/api/v1/dashboards")["dashboards"] if entry["shipped"])
     repository.write(f"{shipped}.json", SHOP)
     assert ("built-in" in repository.apply().stderr, repository.stored()) == (True, {})
+
+
+@pytest.mark.parametrize("flags", [[], ["--dry-run"]])
+def test_errors_of_all_files_and_panels_are_reported(repository, flags):
+    load = {"type": "promql", "title": "Load", "queries": [{"expr": "rate(foo[5m"}]}
+    repository.write("a.json", {"name": "a", "panels": [load, {"type": "logs", "q": "severity >= and ("}]})
+    repository.write("b.json", {"name": "b", "panels": [{"type": "latency", "width": 99}]})
+
+    result = repository.apply(*flags)
+
+    assert (result.returncode, repository.stored(), "/preview" in result.stderr) == (1, {}, False)
+    for text in ('a.json: error: panel 1 "Load", query 1: ', "a.json: error: panel 2, q: ", "b.json: error: "):
+        assert text in result.stderr
+
+
+def test_single_file_is_applied_but_cannot_prune(repository, server):
+    repository.write("other.json", SHOP)
+    arguments = [str(repository.directory / "shop.json"), f"--url={server.url}", f"--tenant={repository.tenant}"]
+
+    assert invoke_command("dashboards", "apply", *arguments).stdout == "shop created\n"
+    assert invoke_command("dashboards", "apply", *arguments, "--prune").returncode == 2

@@ -13,6 +13,7 @@ from starlette.responses import Response
 
 from spanhouse_query.dashboards.grafana.convert import convert, is_grafana
 from spanhouse_query.dashboards.model import Dashboard, Model
+from spanhouse_query.dashboards.syntax import find_syntax_errors
 from spanhouse_query.documents import Document, DocumentId, Documents
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.middleware import MAX_BODY, SPLIT_DASHBOARD
@@ -111,6 +112,9 @@ class ImportPreview(Model):
     """What an import of a file would change."""
 
     notes: list[str] = Field(description="What would be left out or changed.")
+    errors: list[str] = Field(
+        description="Syntax errors in queries, which do not prevent an import. Those of Grafana's files are in `notes`."
+    )
     dashboard: Dashboard = Field(description="What would be stored.")
 
 
@@ -183,7 +187,8 @@ async def preview_import(
 ) -> ImportPreview:
     dashboard, notes = await to_thread.run_sync(_read_file, parameters.body.root)
     _serialize(dashboard)  # fails where the import would
-    return ImportPreview(notes=notes, dashboard=dashboard)
+    errors = [] if is_grafana(parameters.body.root) else await to_thread.run_sync(find_syntax_errors, dashboard)
+    return ImportPreview(notes=notes, errors=errors, dashboard=dashboard)
 
 
 def _read_file(file: dict[str, Any]) -> tuple[Dashboard, list[str]]:
