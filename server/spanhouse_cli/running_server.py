@@ -19,6 +19,8 @@ from spanhouse_cli.errors import CommandError, InvalidConfiguration, not_running
 from spanhouse_cli.server_url import CommandConfiguration
 
 _DOT_SEGMENT = re.compile(r"(?<=/)\.\.?(?=/|$)")
+# What versions of OpenSSL report for an answer in plain HTTP.
+_NOT_TLS = re.compile("wrong version number|record layer failure|packet length too long")
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,6 +96,10 @@ class Server:
             if "CERTIFICATE_VERIFY_FAILED" in reason and not self.certificate:
                 advice = "If your own authority has issued it, set SSL_CERT_FILE to the certificate of that authority"
                 raise CommandError(f"the certificate of {self.url} is not trusted ({reason}). {advice}") from error
+            if _NOT_TLS.search(reason):
+                raise CommandError(
+                    f"{self.url} does not use TLS ({reason}). Try http:// instead of https://"
+                ) from error
             raise CommandError(
                 f"no Spanhouse answers at {self.url} ({reason}). Start one with `spanhouse up`, or select another one "
                 "with --url, --http or --data-dir"

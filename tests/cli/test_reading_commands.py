@@ -12,13 +12,14 @@ from contextlib import suppress
 from types import SimpleNamespace
 
 import pytest
+from opentelemetry.proto.trace.v1.trace_pb2 import Span
 from spanhouse_cli.commands import traces as traces_command
 
 from tests.support.children import Child
 from tests.support.command import invoke_command, running_command, running_server
 from tests.support.logs import logs_request, record, wait_for_records
 from tests.support.polling import eventually
-from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, request, span
+from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, key_values, request, span
 
 pytestmark = pytest.mark.slow
 
@@ -120,6 +121,37 @@ def test_all_spans_and_json_are_available(run, basket):
     assert [entry["body"] for entry in document["logs"]] == ["no funds\nsecond line"]
 
 
+def test_attributes_events_and_stack_traces_are_shown_on_request(server, run):
+    root = span("job", start=past(), attributes={"items": 3})
+    root.attributes.extend(record(attributes={"key": b"\xff", "limit": float("inf")}).attributes)
+    stack = {"exception.stacktrace": "Traceback:\n\tpay.py\n"}
+    at = root.start_time_unix_nano + MILLISECOND
+    root.events.append(Span.Event(name="exception", time_unix_nano=at, attributes=key_values(stack)))
+    store(server, "details", {"worker": [root]})
+    arguments = ["trace", root.trace_id.hex()[:8], "--attributes"]
+
+    heading, *lines = run(*arguments, tenant="details").stdout.partition("\nAttributes\n")[2].splitlines()
+    (row,) = json.loads(run(*arguments, "--json", tenant="details").stdout)["outline"]["rows"]
+
+    assert heading.startswith(f"worker job ({root.span_id.hex()}, ")
+    assert "  items: 3" in lines
+    assert lines[-3:] == ["  event exception after 1 ms", "    exception.stacktrace: Traceback:", "            pay.py"]
+    assert row["attributes"] == {"items": 3, "key": "/w==", "limit": "Infinity"}
+    assert row["events"] == [{"name": "exception", "offset_ns": MILLISECOND, "attributes": stack}]
+    assert row["resource"]["service.name"] == "worker"
+
+
+def test_https_to_a_plain_port_advises_http(server):
+    result = invoke_command("traces", f"--url={server.url.replace('http:', 'https:')}")
+    assert (result.returncode, "Try http://" in result.stderr) == (1, True)
+
+
+def test_wrong_token_is_called_wrong(tmp_path):
+    with running_server("up", tmp_path / "data", "--no-self-tracing", "--access=required") as server:
+        result = invoke_command("traces", f"--url={server.url}", SPANHOUSE_TOKEN="wrong")
+    assert ("SPANHOUSE_TOKEN is wrong" in result.stderr, "Authorization" in result.stderr) == (True, False)
+
+
 def test_large_trace_keeps_its_failures_and_says_what_is_left_out(server, run):
     root = span("job", start=past(), duration=SECOND)
     steps = [span(f"step {n}", parent=root, start=root.start_time_unix_nano + n) for n in range(300)]
@@ -172,7 +204,10 @@ def test_traces_are_filtered_sorted_and_paged(server, run, monkeypatch):
         [2, 3, 4],
         [0, 1],
     )
-    assert "Use --limit to see more" in run("traces", "--limit=3", tenant="jobs").stderr
+    assert re.fullmatch(
+        r"(5|More) traces match. Use --limit to see more.\n", run("traces", "--limit=1", tenant="jobs").stderr
+    )
+    assert "Try: 'status = error'" in run("traces", "error", tenant="jobs").stderr
     assert "No traces match" in run("traces", "--service=web", tenant="jobs").stderr
     failed = json.loads(run("traces", "--json", "status = error", tenant="jobs").stdout)
     assert failed["trace_id"] == roots[1].trace_id.hex()
@@ -234,7 +269,7 @@ def test_sent_text_cannot_control_the_terminal(server, run, run_on_terminal):
     server.export(logs_request({"log": [record(HOSTILE, at=root.start_time_unix_nano, span=root)]}), "hostile")
     wait_for_records(server, "log", 1, "hostile")
 
-    for arguments in (["services"], ["traces"], ["trace", root.trace_id.hex()]):
+    for arguments in (["services"], ["traces"], ["trace", root.trace_id.hex(), "--attributes"]):
         on_terminal = STYLE.sub("", run_on_terminal(*arguments, tenant="hostile", COLUMNS="200"))
         for output in (on_terminal, *(run(*arguments, *flags, tenant="hostile").stdout for flags in ([], ["--json"]))):
             assert ESCAPED in output

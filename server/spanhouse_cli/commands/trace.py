@@ -11,11 +11,13 @@ from spanhouse_runtime.units import ceil_div, humanize_duration, humanize_measur
 from spanhouse_cli.api import Api, with_api
 from spanhouse_cli.flags import GroupedCommand
 from spanhouse_cli.output import echo_line, echo_meta, format_json, format_time
+from spanhouse_cli.span_details import add_details, echo_details
 from spanhouse_cli.tables import Cell, Column, echo_table
 
 EXAMPLES = """
 spanhouse trace 4bf92f3577b34da6a3ce929d0e0e4736
 spanhouse trace 4bf92f35 --all | less -S
+spanhouse trace 4bf92f35 --attributes
 """
 _MAX_ROWS = 200
 _MAX_LOGS = 100
@@ -37,8 +39,9 @@ type Json = Mapping[str, Any]
 @with_api
 @click.argument("trace_id", metavar="ID")
 @click.option("--all", "shows_all", is_flag=True, help="Show a row for each span, however many there are.")
+@click.option("--attributes", "has_details", is_flag=True, help="Also show attributes, events and stack traces.")
 @click.option("--json", "as_json", is_flag=True, help="Print the analysis of the trace, with its outline and logs.")
-def trace(api: Api, trace_id: str, shows_all: bool, as_json: bool) -> None:
+def trace(api: Api, trace_id: str, shows_all: bool, has_details: bool, as_json: bool) -> None:
     """Show a trace with its errors, findings and logs.
 
     ID is the id of the trace, or its beginning. Equal calls share a row, which has their number and total duration.
@@ -47,6 +50,8 @@ def trace(api: Api, trace_id: str, shows_all: bool, as_json: bool) -> None:
     analysis = api.request(f"{path}/analysis", outline="all" if shows_all else "folded")
     logs = api.request(f"{path}/logs", clocks="corrected", limit=str(_MAX_LOGS))
     outline = analysis["outline"]
+    if has_details:
+        outline["rows"] = add_details(outline["rows"], api.request(f"/api/v1/traces/{analysis['trace_id']}"))
     if as_json:
         click.echo(format_json(analysis | {"logs": logs["logs"]}))
     else:
@@ -57,6 +62,8 @@ def trace(api: Api, trace_id: str, shows_all: bool, as_json: bool) -> None:
         _print_sentences("Errors", [_describe_failure(failure) for failure in analysis["failures"]])
         _print_sentences("Findings", outline["findings"])
         _print_logs(logs["logs"], int(outline["start"]))
+        if has_details:
+            echo_details(rows)
     if logs["cursor"]:
         echo_line(f"There are more logs. Run `spanhouse logs --trace {analysis['trace_id']} --limit 1000`.", err=True)
     if analysis["meta"]["truncated"]:

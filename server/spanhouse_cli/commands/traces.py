@@ -13,7 +13,7 @@ from spanhouse_runtime.units import humanize_duration
 
 from spanhouse_cli.api import Api, with_api
 from spanhouse_cli.flags import GroupedCommand, with_time_range
-from spanhouse_cli.output import echo_line, echo_meta, format_time
+from spanhouse_cli.output import echo_hints, echo_line, echo_meta, format_time
 from spanhouse_cli.tables import Cell, Column, echo_table
 
 EXAMPLES = """
@@ -29,6 +29,7 @@ _FOLLOWED_MINUTES = 2
 # SDKs export every five seconds. A parent that takes longer may never arrive.
 _MAX_WAIT_SECONDS = 10
 _WIDE_TERMINAL = 130
+_FAILURE_WORDS = ("error", "errors", "fail", "failed", "failing", "failure", "failures")
 _COLUMNS = (
     Column("START"),
     Column("TRACE"),
@@ -70,6 +71,9 @@ def traces(api: Api, words: Sequence[str], limit: int, follow: bool, as_json: bo
     results = _search(api, parameters, limit)
     if results:
         _print(results[::-1] if is_by_time else results, as_json, has_header=True)
+    elif parameters["q"].strip().lower() in _FAILURE_WORDS:
+        message = f"no trace contains the text {parameters['q']}; to find failed spans, compare their status"
+        echo_hints([{"parameter": "q", "message": message, "suggestions": ["status = error"]}])
     elif not follow:
         echo_line("No traces match in the time range. Use --from for a longer one.", err=True)
     if follow:
@@ -87,7 +91,7 @@ def _search(api: Api, parameters: Mapping[str, str], limit: int) -> list[Trace]:
         results += page["traces"]
     echo_meta(first_page["meta"])
     if page["cursor"]:
-        count = f"{first_page['total']:,}" if first_page["total_exact"] else f"More than {limit:,}"
+        count = f"{first_page['total']:,}" if first_page["total_exact"] else "More"
         echo_line(f"{count} traces match. Use --limit to see more.", err=True)
     return results
 
