@@ -88,7 +88,7 @@ def test_statement_needs_an_admin_and_returns_typed_columns(running, spanhouse, 
 
     frame = rows.frame()
     assert [row["name"] for row in rows] == ["idle", "GET /", "SELECT"]
-    assert list(map(str, frame.dtypes)) == ["string", "string", TIME, "uint64", "float64", "object"]
+    assert list(map(str, frame.dtypes)) == ["string", "string", TIME, "int64", "float64", "object"]
     assert (frame["start"][1].value, frame["attributes"][1]["zip"]) == (root.start_time_unix_nano, "007")
     assert list(owner.sql(statement, to="now-1h").frame()) == list(frame)
     with pytest.raises(ApiError, match="400"):
