@@ -1,4 +1,9 @@
-"""A sample of whole traces from a range, as columns."""
+"""A sample of whole traces from a range, as columns.
+
+A range with very many spans is sampled from evenly spaced periods (`traces/sample_plan.py`). If even these are too
+large, only the traces with the greatest ids are read. So a short burst between two periods is only in the rollups,
+which report it as harm without a cause.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, fields, replace
