@@ -6,6 +6,10 @@ HOLD_SECONDS have passed. The last reading of the clock is in a file, because it
 On a machine that runs two hours a week, the first jump of seven days holds the expiry for those two hours. The next
 one shows that such pauses are usual there, so it holds the expiry only for a minute, and so do all further ones. A jump
 of a year is more than twice the usual pause, and counts as a first jump again. So does any after a day without one.
+
+A restart neither ends a hold nor begins it again. Before a hold ends, the metrics and the service map are rolled up,
+so that the last hour before a downtime stays in the charts. If that keeps failing, the hold ends anyway. A hold also
+covers the audit log, expired tokens, alerts and silences.
 """
 
 import logging
