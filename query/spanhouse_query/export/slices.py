@@ -25,7 +25,8 @@ from spanhouse_query.store_access.time_range import TimeRange, range_parameters
 type ReadSlice = Callable[[Condition, Settings], Awaitable[bytes]]
 
 WINDOW_ROWS = 1_000_000
-_SHRINK_FACTOR = 4
+_SHRINK_FACTOR = 2
+_MAX_SHRINKING = 16
 # A busy minute counts as six equal parts.
 _WINDOWS_SQL = """
 SELECT min(second) AS start, sum(part_rows) AS rows
@@ -97,7 +98,7 @@ class Slices:
         self._reader = reader
         self._source = source
         self._size = size
-        self._min_size = max(1, size // _SHRINK_FACTOR**2)
+        self._min_size = max(1, size // _MAX_SHRINKING)
         self._limit = {"max_result_bytes": max_bytes}
         self.rows_read = 0
 

@@ -189,6 +189,12 @@ def test_live_traffic_varies_without_a_change():
     assert diff(stock(*[1] * 60), stock(*[1] * 59, 2), is_live=True).verdict == "failed"
 
 
+def test_one_more_rare_path_is_no_change_in_live_traffic():
+    usual, rare = stock(*[1] * 27), [("GET /a", [USER, SITE])] * 3
+
+    assert diff([*usual, *rare], [*usual, *rare, ("GET /a", [USER, STOCK, CONTRACT])], is_live=True).changes == []
+
+
 @pytest.mark.parametrize("duration", [10, 90])
 def test_request_in_the_span_of_a_test_counts_whatever_its_duration(duration):
     test = span("test_basket", start=10**18, duration=100)

@@ -56,6 +56,11 @@ class Counts:
     def highest(self) -> int:
         return self.at_rank(0)
 
+    @property
+    def is_rare(self) -> bool:
+        """Whether so few of the requests have a number that another sample could lack them."""
+        return 0 < len(self.values) < min(_REQUESTS_AT_LIMIT, self.size)
+
     def at_rank(self, rank: int) -> int:
         return self.descending[rank] if rank < len(self.descending) else 0
 
@@ -99,7 +104,7 @@ def rise_z(before: Counts, after: Counts) -> float:
 def measure_live_excess(before: Counts, after: Counts, min_z: float, *, has_rare_steps: bool) -> float:
     """Return the excess in live traffic, where counts vary by chance.
 
-    has_rare_steps: whether the earlier requests take so many paths that some were seen only once.
+    has_rare_steps: whether the earlier requests take so many paths that some are rare.
     """
     if after.mean >= _MIN_GROWTH * before.mean and rise_z(before, after) >= min_z:
         return max(measure_excess(before, after), (after.mean - before.mean) * min(before.size, after.size))

@@ -47,8 +47,8 @@ def count_steps(before: Sequence[Request], after: Sequence[Request]) -> list[Usa
 
 def measure_changes(usages: Sequence[Usage], min_z: float | None) -> list[Usage]:
     """Set the rise and fall of each step, and merge rewritten ones. min_z: needed in live traffic; otherwise None."""
-    rare_before = any(len(usage.before.values) == 1 for usage in usages)
-    rare_after = any(len(usage.after.values) == 1 for usage in usages)
+    rare_before = any(usage.before.is_rare for usage in usages)
+    rare_after = any(usage.after.is_rare for usage in usages)
 
     def measure(before: Counts, after: Counts) -> tuple[float, float]:
         if min_z is None:
