@@ -154,7 +154,7 @@ def test_range_limits_the_tables_and_is_unlimited_by_default(service, tenant, se
             [["a", "{tenant:String} %s ?"]],
         ),
         ("SELECT name, count() FROM spans GROUP BY name WITH ROLLUP ORDER BY 2", [["a", 1], ["b", 2], ["", 3]]),
-        ("SELECT arrayMap(x -> x * 2, [1]), CASE WHEN 1 THEN 'a' END, 0 / 0, '7'::UInt64", [[[2], "a", "nan", 7]]),
+        ("SELECT arrayMap(x -> x * 2, [1]), CASE WHEN 1 THEN 'a' END, 1 / 0, '7'::UInt64", [[[2], "a", "inf", 7]]),
         ("SELECT CAST(0 AS Nullable(DateTime64(3, 'Etc/GMT+1'))) IS NULL, [1]::Array(UInt8)", [[0, [1]]]),
         ("SELECT 1 INTERSECT SELECT 1", [[1]]),
     ],
