@@ -133,14 +133,16 @@ def main(arguments: Sequence[str] | None = None) -> int:
         os.environ["SPANHOUSE_OTEL_PROFILE_AFTER"] = "100ms"
     if options.find_jobs is not None:
         os.environ["SPANHOUSE_OTEL_FIND_JOBS"] = str(options.find_jobs).lower()
+    if spans_file := options.spans_file or os.environ.get("SPANHOUSE_OTEL_SPANS_FILE"):
+        os.environ["SPANHOUSE_OTEL_SPANS_FILE"] = str(Path(spans_file).absolute())  # for processes in any directory
     try:
-        if spans_file := options.spans_file or os.environ.get("SPANHOUSE_OTEL_SPANS_FILE"):
-            os.environ["SPANHOUSE_OTEL_SPANS_FILE"] = _prepare_spans_file(Path(spans_file), bool(options.spans_file))
         if options.action:
             return _ACTIONS[options.action][0](command)
         if not command or command == ["-m"]:
             parser.error("no command given. Example: spanhouse-run python app.py")
         resolved_command = resolve_command(command)
+        if spans_file:
+            _prepare_spans_file(Path(spans_file), is_new=bool(options.spans_file))
     except NotFoundError as error:
         print(f"spanhouse-run: {error}: there is no such command or script", file=sys.stderr)
         return 127
@@ -153,14 +155,13 @@ def main(arguments: Sequence[str] | None = None) -> int:
     return _execute(resolved_command)
 
 
-def _prepare_spans_file(path: Path, is_new: bool) -> str:
-    """Create a file that only its owner can read, and return its path for processes in any directory."""
+def _prepare_spans_file(path: Path, *, is_new: bool) -> None:
+    """Create a file that only its owner can read."""
     path.touch(0o600)
     if path.is_file():
         path.chmod(0o600)
         if is_new:  # the spans of an earlier run would hide a change, or outlast its repair
             os.truncate(path, 0)
-    return str(path.absolute())
 
 
 def _escape_unprintable_characters() -> None:
@@ -200,7 +201,7 @@ def _create_parser() -> ArgumentParser:
     parser.add_argument("--spans-file", metavar="FILE", help="write all spans to a new file, for `spanhouse diff`")
     parser.add_argument("--profile", action="store_true", help="record which functions take the time of slow spans")
     parser.add_argument(
-        "--find-jobs", action=BooleanOptionalAction, help="trace the functions that any library calls as jobs"
+        "--find-jobs", action=BooleanOptionalAction, help="trace what any library calls as jobs, not only workers"
     )
     for option, (_, description) in _ACTIONS.items():
         parser.add_argument(option, dest="action", action="store_const", const=option, help=description)

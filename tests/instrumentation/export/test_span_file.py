@@ -63,3 +63,17 @@ def test_processes_write_all_their_spans_to_one_private_file(tmp_path):
     result = CliRunner().invoke(main, ["diff", str(tmp_path / "main.otlp"), str(path)])
     assert (result.exit_code, result.stderr) == (1, "")
     assert result.stdout.startswith("shop  GET /basket  1 → 6 steps a request, in 60 of 60 requests\n")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "arguments", [[], ["no-such-command"], ["--check"], ["--check", "python"], ["--privacy-report"]]
+)
+def test_file_stays_if_no_program_starts(tmp_path, arguments):
+    (tmp_path / "main.otlp").write_text("earlier spans")
+    variables = environment(OTEL_TRACES_EXPORTER="none", OTEL_METRICS_EXPORTER="none")
+
+    for name in ("main.otlp", "other.otlp"):
+        run(["--spans-file", name, *arguments], tmp_path, variables)
+
+    assert [file.read_text() for file in tmp_path.glob("*.otlp")] == ["earlier spans"]
