@@ -14,7 +14,7 @@ from spanhouse_instrumentation.spans import wire
 
 T = TypeVar("T", int, bytes)
 
-_RETRYABLE_STATUSES = frozenset({429, 502, 503, 504})
+_RETRYABLE_STATUSES = frozenset({408, 429, 502, 503, 504})
 _MAX_REASON_LENGTH = 500
 
 # The beginning of an HTTP/2 connection, as text and as its representation.

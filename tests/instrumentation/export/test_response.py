@@ -21,6 +21,7 @@ from tests.instrumentation.export.otlp import partial_success
         (401, ExportResult.PERMANENT_ERROR),
         (404, ExportResult.PERMANENT_ERROR),
         (413, ExportResult.TOO_LARGE),
+        (408, ExportResult.RETRYABLE_ERROR),
         (429, ExportResult.RETRYABLE_ERROR),
         (500, ExportResult.PERMANENT_ERROR),
         (502, ExportResult.RETRYABLE_ERROR),
