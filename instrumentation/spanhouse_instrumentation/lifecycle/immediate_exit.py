@@ -1,7 +1,4 @@
-"""Export of the last spans and log records when a process calls `os._exit`, as forked children do.
-
-Metrics are left out: a program that forks for each job would create new series for each job.
-"""
+"""Export of the last telemetry data when a process calls `os._exit`, as forked children do."""
 
 from __future__ import annotations
 
@@ -10,13 +7,23 @@ import functools
 import os
 import signal
 import sys
-from typing import Any, NoReturn
+from collections.abc import Callable
+from typing import Any, NamedTuple, NoReturn
 
 from spanhouse_instrumentation.export.span_processor import find_active_processors
 from spanhouse_instrumentation.forks import reset_in_children
 from spanhouse_instrumentation.lifecycle.bodies import finish_all_bodies
-from spanhouse_instrumentation.lifecycle.exit_flush import ExitFlush
+from spanhouse_instrumentation.lifecycle.exit_flush import ExitFlush, Flush
 from spanhouse_instrumentation.own_providers import providers
+from spanhouse_instrumentation.threads import run_in_background
+
+
+class MetricExport(NamedTuple):
+    is_needed: Callable[[], bool]
+    flush: Flush
+
+
+metric_exports: list[MetricExport] = []
 
 
 class ImmediateExit:
@@ -26,7 +33,7 @@ class ImmediateExit:
         functools.update_wrapper(self, os._exit, updated=())
         self.__module__ = "os"  # where pickle finds it
         self._exit = os._exit
-        self._flush = ExitFlush(_flush_spans_and_logs, timeout)
+        self._flush = ExitFlush(_flush_all, timeout)
         # Other threads continue during the export, and may end the process too. The first status counts.
         self._statuses: list[int] = []
         atexit.register(self._complete)
@@ -38,7 +45,7 @@ class ImmediateExit:
         try:
             self._statuses.append(status)
             finish_all_bodies()
-            if find_active_processors() or _find_log_queues():
+            if find_active_processors() or _find_log_queues() or _find_metric_flushes():
                 if hasattr(signal, "pthread_sigmask"):  # without tracing, no signal could arrive any more
                     signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())
                 self._flush()
@@ -57,11 +64,18 @@ class ImmediateExit:
         self._flush.reset()
 
 
-def _flush_spans_and_logs(timeout: float) -> None:
+def _flush_all(timeout: float) -> None:
+    waits = [run_in_background(functools.partial(flush, timeout)) for flush in _find_metric_flushes()]
     for processor in find_active_processors():
         processor.flush_at_exit(timeout)
     for queue in _find_log_queues():
         queue.force_flush()
+    for wait in waits:
+        wait(timeout)
+
+
+def _find_metric_flushes() -> list[Flush]:
+    return [export.flush for export in metric_exports if export.is_needed()]
 
 
 def _find_log_queues() -> list[Any]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable
 from types import ModuleType
 from typing import Any
@@ -21,7 +22,10 @@ _STOP_TIMEOUT = 1.0
 
 
 class IntervalReader(MetricReader):
-    """A metric reader with a thread that exports all metrics at an interval in seconds."""
+    """A metric reader with a thread that exports all metrics at an interval in seconds.
+
+    convert_first: changes the data if this process has not exported any before.
+    """
 
     def __init__(self, exporter: MetricExporter, interval: float, censor: Censor) -> None:
         preferences = [getattr(exporter, f"_preferred_{name}", None) for name in ("temporality", "aggregation")]
@@ -29,6 +33,8 @@ class IntervalReader(MetricReader):
         self.exporter = exporter
         self._interval = interval
         self._censor = censor
+        self.convert_first: Callable[[MetricsData], MetricsData] | None = None
+        self._exporting_pid = 0
         self._metrics_data: MetricsData | None = None
         self._is_shut_down = False
         self._start_thread()
@@ -66,8 +72,17 @@ class IntervalReader(MetricReader):
             self.collect()
         # The next collection may be empty, and then receives nothing.
         metrics_data, self._metrics_data = self._metrics_data, None
-        if metrics_data is not None:
-            self.exporter.export(censor_metrics(self._censor, metrics_data))
+        if metrics_data is None:
+            return
+        if self.convert_first and not self.has_exported:
+            metrics_data = self.convert_first(metrics_data)
+        else:
+            self._exporting_pid = os.getpid()
+        self.exporter.export(censor_metrics(self._censor, metrics_data))
+
+    @property
+    def has_exported(self) -> bool:
+        return self._exporting_pid == os.getpid()
 
     def _receive_metrics(self, metrics_data: MetricsData, timeout_millis: float = 10_000, **kwargs: Any) -> None:
         self._metrics_data = metrics_data

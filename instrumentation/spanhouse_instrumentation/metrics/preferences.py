@@ -11,6 +11,7 @@ from opentelemetry.sdk.metrics.view import ExponentialBucketHistogramAggregation
 
 from spanhouse_instrumentation.errors import warn_once
 
+TEMPORALITY = "OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE"
 # The first choice is the default. Instruments that a choice does not name keep the SDK's defaults.
 _TEMPORALITIES: dict[str, Any] = {
     "cumulative": {},
@@ -26,7 +27,7 @@ _AGGREGATIONS: dict[str, Any] = {
 def read_preferences(environment: Mapping[str, str]) -> tuple[Any, Any]:
     """Return the preferred temporality and aggregation, as the SDK's exporters and readers take them."""
     return (
-        _choose(_TEMPORALITIES, "OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE", environment),
+        _choose(_TEMPORALITIES, TEMPORALITY, environment),
         _choose(_AGGREGATIONS, "OTEL_EXPORTER_OTLP_METRICS_DEFAULT_HISTOGRAM_AGGREGATION", environment),
     )
 

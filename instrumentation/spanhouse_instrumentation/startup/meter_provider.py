@@ -11,19 +11,22 @@ from contextlib import ExitStack
 from functools import partial
 from threading import Lock, RLock
 from typing import Any
+from uuid import uuid4
 
-from opentelemetry.metrics import Asynchronous
+from opentelemetry.metrics import Asynchronous, ObservableGauge
 from opentelemetry.sdk.metrics import MeterProvider
-from opentelemetry.sdk.metrics.export import MetricReader
-from opentelemetry.sdk.resources import Resource
+from opentelemetry.sdk.metrics.export import MetricReader, MetricsData
+from opentelemetry.sdk.resources import SERVICE_INSTANCE_ID, Resource
 
 from spanhouse_instrumentation.coexistence.metrics import use_meter_provider
 from spanhouse_instrumentation.errors import suppress_errors
 from spanhouse_instrumentation.export.sdk_exporter import SdkExporter
 from spanhouse_instrumentation.export.self_metrics import register_drops
 from spanhouse_instrumentation.lifecycle.exit_flush import Flush
+from spanhouse_instrumentation.lifecycle.immediate_exit import MetricExport, metric_exports
+from spanhouse_instrumentation.metrics.child_series import share_series
 from spanhouse_instrumentation.metrics.interval_reader import IntervalReader, OtlpMetricExporter
-from spanhouse_instrumentation.metrics.preferences import read_preferences
+from spanhouse_instrumentation.metrics.preferences import TEMPORALITY, read_preferences
 from spanhouse_instrumentation.otel_variables import read_seconds
 from spanhouse_instrumentation.privacy.censor import Censor, CensoredResource
 from spanhouse_instrumentation.settings import Settings
@@ -49,7 +52,8 @@ def install_meter_provider(
             return []
         create_provider = partial(NoisyMeterProvider, rules)
     readers = [_create_reader(name, settings, environment, censor) for name in exporter_names("metrics", environment)]
-    exporters = [reader.exporter for reader in readers if isinstance(reader, IntervalReader)]
+    interval_readers = [reader for reader in readers if isinstance(reader, IntervalReader)]
+    exporters = [reader.exporter for reader in interval_readers]
     deliveries = [exporter.delivery for exporter in exporters if isinstance(exporter, OtlpMetricExporter)]
     configurator = load_configurator("meter", MeterProvider, environment)
     provider = create_provider(readers, CensoredResource(resource, censor), shutdown_on_exit=False, **configurator)
@@ -59,11 +63,35 @@ def install_meter_provider(
     if hasattr(os, "register_at_fork"):
         os.register_at_fork(after_in_child=partial(_reset_measurements, provider))
 
+    first_pid, children_id = os.getpid(), f"{resource.attributes.get(SERVICE_INSTANCE_ID) or uuid4()}:children"
+    needs_own_series = bool(settings.noise) or environment.get(TEMPORALITY, "").strip().lower() == "cumulative"
+
+    def has_news() -> bool:
+        """Return whether a child has to export. It often lives shorter than an export takes."""
+        return bool(settings.noise) or _has_measurements(provider)
+
+    def share(data: MetricsData) -> MetricsData:
+        return share_series(data, children_id, _list_observed_sums(provider))
+
     def flush(timeout: float) -> None:
-        deadline = time.monotonic() + timeout
-        # Children of multiprocessing often live shorter than an export takes. Noise is sent in any case.
-        if _is_multiprocessing_child() and not settings.noise and not _has_measurements(provider):
+        if not _is_multiprocessing_child():
+            export(timeout)
+        elif has_news():
+            flush_child(timeout)
+
+    def flush_child(timeout: float) -> None:
+        if needs_own_series or os.getpid() == first_pid or any(reader.has_exported for reader in interval_readers):
+            export(timeout)
             return
+        for reader in interval_readers:
+            reader.convert_first = share
+        export(timeout)
+        _reset_measurements(provider)  # an exit can flush several times
+        for reader in interval_readers:
+            reader.convert_first = None
+
+    def export(timeout: float) -> None:
+        deadline = time.monotonic() + timeout
         for delivery in deliveries:
             delivery.load()
         remaining = max(0.0, min(deadline - time.monotonic(), settings.exit_timeout * _EXPORT_SHARE))
@@ -74,6 +102,7 @@ def install_meter_provider(
 
     # The last export imports libraries, which the program no longer uses.
     atexit.register(lazy.stop)
+    metric_exports.append(MetricExport(has_news, flush_child))
     return [flush]
 
 
@@ -88,8 +117,9 @@ def _create_reader(name: str, settings: Settings, environment: Mapping[str, str]
 
 
 def _is_multiprocessing_child() -> bool:
-    module = sys.modules.get("multiprocessing.process")
-    return module is not None and module.parent_process() is not None
+    module, billiard = sys.modules.get("multiprocessing.process"), sys.modules.get("billiard.process")
+    is_of_celery = billiard is not None and billiard.current_process().name != "MainProcess"
+    return is_of_celery or (module is not None and module.parent_process() is not None)
 
 
 @suppress_errors(default=None)
@@ -105,9 +135,15 @@ def _reset_measurements(provider: MeterProvider) -> None:
 @suppress_errors(default=True)
 def _has_measurements(provider: MeterProvider) -> bool:
     """Return whether there are metrics other than those that callbacks observe, such as the memory of the process."""
+    return any(not isinstance(instrument, Asynchronous) for instrument in _list_instruments(provider))
+
+
+def _list_observed_sums(provider: MeterProvider) -> set[str]:
+    observed = [instrument for instrument in _list_instruments(provider) if isinstance(instrument, Asynchronous)]
+    return {instrument.name for instrument in observed if not isinstance(instrument, ObservableGauge)}
+
+
+def _list_instruments(provider: MeterProvider) -> list[Any]:
     consumer: Any = provider._measurement_consumer
-    return any(
-        not isinstance(instrument, Asynchronous)
-        for storage in consumer._reader_storages.values()
-        for instrument in storage._instrument_view_instrument_matches
-    )
+    storages = consumer._reader_storages.values()
+    return [instrument for storage in storages for instrument in list(storage._instrument_view_instrument_matches)]

@@ -1,4 +1,5 @@
 import shutil
+from collections import Counter
 from pathlib import Path
 from urllib.request import urlopen
 
@@ -6,6 +7,7 @@ import pytest
 
 from tests.demo.otlp_sink import otlp_sink
 from tests.instrumentation.running import environment, run, serving
+from tests.support.metrics import CUMULATIVE, DELTA
 from tests.support.ports import free_port
 
 pytestmark = pytest.mark.slow
@@ -69,3 +71,41 @@ def test_forked_process_counts_from_zero(tmp_path):
         for point in metric.sum.data_points
     ]
     assert sorted(values) == [2, 5]
+
+
+CHILDREN = """
+import multiprocessing, os
+from spanhouse_instrumentation.measuring import count, timer
+
+def work():
+    with timer("work"):
+        count("sales", 2)
+
+count("sales", 5)
+for _ in range(4):
+    if not os.fork():
+        work()
+        os._exit(0)
+processes = [multiprocessing.get_context("fork").Process(target=work) for _ in range(4)]
+for process in processes:
+    process.start()
+for _ in range(8):
+    os.wait()
+os._exit(0)
+"""
+
+
+def test_short_children_send_deltas_to_the_same_series(tmp_path):
+    with otlp_sink() as sink:
+        process = run(["python", "-c", CHILDREN], tmp_path, environment(sink, SPANHOUSE_OTEL_EXIT_TIMEOUT="1m"))
+
+    assert process.returncode == 0
+    totals, times = Counter(), set()
+    for resource in (resource for request in sink.metrics for resource in request.resource_metrics):
+        for metric in (metric for scope in resource.scope_metrics for metric in scope.metrics):
+            if metric.name == "sales":
+                (point,) = metric.sum.data_points
+                totals[str(resource.resource), metric.sum.aggregation_temporality] += point.as_double or point.as_int
+                times.add((str(resource.resource), point.time_unix_nano // 1_000_000))
+    assert sorted((temporality, total) for (_, temporality), total in totals.items()) == [(DELTA, 16), (CUMULATIVE, 5)]
+    assert len(times) == 9  # equal deltas of one millisecond would count once
