@@ -121,7 +121,7 @@ def is_rejection(code: str) -> bool:
     """Return whether the code of HTTP or an RPC says that the request was wrong or not allowed."""
 
 def simplify_route(route: bytes) -> bytes | None:
-    """Return the template for a route that is a regular expression, such as `/orders/{id}`, or None for another."""
+    """Return the template for a regular expression or a route of Django, such as `/orders/{id}`, or else None."""
 
 def list_conventions() -> list[tuple[str, list[str]]]:
     """Return the lists of native/src/conventions.rs with their names."""

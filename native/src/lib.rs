@@ -153,7 +153,7 @@ fn is_rejection(code: &str) -> bool {
 
 #[pyfunction]
 fn simplify_route(route: &[u8]) -> Option<Vec<u8>> {
-    traces::simplify_regex(route)
+    traces::simplify_django_route(route)
 }
 
 #[pyfunction]

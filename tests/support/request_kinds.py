@@ -63,7 +63,7 @@ def empty_poll(start, _):
 
 
 def template(start, fails):
-    return Work("library", [span("jinja2.render", start=start, error=fails)], "opentelemetry.instrumentation.jinja2")
+    return Work("none", [span("jinja2.render", start=start, error=fails)], "opentelemetry.instrumentation.jinja2")
 
 
 def query(start, fails):

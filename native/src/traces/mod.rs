@@ -45,7 +45,7 @@ pub use conversion::convert;
 pub use correction::{Change, correct};
 pub use outcome::{Outcome, is_rejection, name_code};
 pub use overrides::{Overrides, Role};
-pub use routes::simplify_regex;
+pub use routes::simplify_django_route;
 pub use rows::{ResourceRow, SpanRow, read_rows};
 pub use shared_ids::derive_server_id;
 pub use span::{Kind, Status};

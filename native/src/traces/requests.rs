@@ -9,21 +9,20 @@ use super::graphql::Operation;
 use super::messaging::Message;
 use super::nested_servers::InnerNames;
 use super::overrides::Role;
-use super::routes::simplify_regex;
+use super::routes::{simplify_django_route, simplify_regex};
 use super::span::{Kind, Span};
 use crate::conventions::HTTP_METHOD;
 
 pub const CLASS_TYPE: &str =
     "Enum8('unknown' = 0, 'none' = 1, 'request' = 2, 'stream' = 3, 'library' = 4, 'sidecar' = 5)";
 
+/// Libraries for templates, files and sockets. One piece of work has any number of their spans, or none.
+const DETAIL_LIBRARIES: [&str; 8] =
+    ["jinja2", "jsp", "actionview", "activemodelserializers", "fs", "connections", "dns", "net"];
+
 /// Libraries whose INTERNAL spans are steps of other work, also if that has no span. Those of schedulers are jobs.
-const STEP_LIBRARIES: [&str; 23] = [
-    "jinja2",
+const STEP_LIBRARIES: [&str; 15] = [
     "sqlalchemy",
-    "connections",
-    "fs",
-    "dns",
-    "net",
     "graphql",
     "nestjs",
     "knex",
@@ -35,12 +34,9 @@ const STEP_LIBRARIES: [&str; 23] = [
     "generic",
     "hibernate",
     "mybatis",
-    "jsp",
     "jdbc",
     "spring-data",
-    "actionview",
     "activerecord",
-    "activemodelserializers",
 ];
 
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -71,7 +67,8 @@ pub fn classify_request(span: &Span) -> Class {
         Kind::Consumer | Kind::Client if is_idle(span) => Class::None,
         Kind::Consumer => Class::Request,
         Kind::Client | Kind::Producer => Class::Library,
-        Kind::Internal | Kind::Unspecified if is_step(span) => Class::Library,
+        Kind::Internal | Kind::Unspecified if is_step(span, &DETAIL_LIBRARIES) => Class::None,
+        Kind::Internal | Kind::Unspecified if is_step(span, &STEP_LIBRARIES) => Class::Library,
         Kind::Internal | Kind::Unspecified => Class::Request,
     }
 }
@@ -84,12 +81,13 @@ pub fn request_name<'a>(span: &Span<'a>, graphql: Option<&Operation>, inner: Opt
     if span.class == Class::None || name == span.header.name { Cow::Borrowed(b"") } else { name.into() }
 }
 
-/// Returns method and route of a SERVER span whose name is only its method, a path, or a regular expression.
+/// Returns method and route of a SERVER span whose name is only its method, a path, or a route that has a template.
 fn missing_route(span: &Span, nested_route: Option<&[u8]>) -> Option<Vec<u8>> {
     let (name, attributes) = (span.header.name, &span.content.attributes);
     let route = attributes.first_text(&["http.route"]).or(nested_route.map(Cow::Borrowed));
     let route = route.filter(|_| span.header.kind == Kind::Server)?;
-    let template = simplify_regex(&route);
+    let is_of_django = span.header.scope.name.ends_with(b".django");
+    let template = if is_of_django { simplify_django_route(&route) } else { simplify_regex(&route) };
     if name.ends_with(&route) && template.is_none() {
         return None;
     }
@@ -107,7 +105,7 @@ fn is_idle(span: &Span) -> bool {
 }
 
 /// Scopes end with their library, as in `@opentelemetry/instrumentation-fs` and `io.opentelemetry.hibernate-6.0`.
-fn is_step(span: &Span) -> bool {
+fn is_step(span: &Span, libraries: &[&str]) -> bool {
     let scope = String::from_utf8_lossy(span.header.scope.name).to_ascii_lowercase();
     let library = match scope.rsplit_once("instrumentation") {
         Some((_, library)) => library.trim_start_matches(['.', '-', ':', '/']),
@@ -116,5 +114,5 @@ fn is_step(span: &Span) -> bool {
     let is_named =
         |name: &&str| library.strip_prefix(name).is_some_and(|rest| rest.is_empty() || rest.starts_with('-'));
     let runs_operation = span.content.attributes.first_text(&["graphql.operation.type"]).is_some();
-    STEP_LIBRARIES.iter().any(is_named) && !runs_operation
+    libraries.iter().any(is_named) && !runs_operation
 }

@@ -18,6 +18,9 @@ static VARIABLE: LazyLock<Regex> = LazyLock::new(|| {
     compile(&format!(r"(?:\((?:\?P?<(\w+)>)?{content}\)|{class}|\\[dwS]|\.[*+])(?:[?*+]|\{{[\d,]+\}})*"))
 });
 
+/// A parameter of Django's `path`, such as `<int:id>`.
+static PARAMETER: LazyLock<Regex> = LazyLock::new(|| compile(r"<(?:[^<>:]+:)?(\w+)>"));
+
 fn compile(pattern: &str) -> Regex {
     Regex::new(&format!("(?-u){pattern}")).expect("the pattern is valid")
 }
@@ -28,4 +31,11 @@ pub fn simplify_regex(route: &[u8]) -> Option<Vec<u8>> {
         let template = VARIABLE.replace_all(route, b"{${1}}");
         [&b"/"[..], &SYNTAX.replace_all(&template, b"")].concat()
     })
+}
+
+/// Gives the routes of Django's `path` the same form: `orders/<int:id>/` becomes `/orders/{id}/`.
+pub fn simplify_django_route(route: &[u8]) -> Option<Vec<u8>> {
+    let path = simplify_regex(route).unwrap_or_else(|| [b"/", route.strip_prefix(b"/").unwrap_or(route)].concat());
+    let template = PARAMETER.replace_all(&path, b"{${1}}");
+    (template != route).then(|| template.into_owned())
 }

@@ -81,6 +81,35 @@ REGEX_ROUTES = {
 }
 
 
+def test_routes_of_django_have_one_form(service, tenant, get):
+    routes = {
+        "/": "/",
+        "basket/": "/basket/",
+        "a/<int:id>/<slug>": "/a/{id}/{slug}",
+        r"^b/<int:id>/(\d+)$": "/b/{id}/{}",
+    }
+    spans = [
+        span(f"GET {route}", kind=SERVER, start=START, attributes={"http.request.method": "GET", "http.route": route})
+        for route in routes
+    ]
+    service.feed([request({"web": spans}, scope="opentelemetry.instrumentation.django")], tenant=tenant)
+
+    rows = get("services/web/operations", by="request")["operations"]
+    assert {row["operation"] for row in rows} == {f"GET {route}" for route in routes.values()}
+    assert len(get("traces", q='operation = "GET basket/"')["traces"]) == 1
+
+
+@pytest.mark.parametrize("scope", ["opentelemetry.instrumentation.jinja2", "@opentelemetry/instrumentation-net"])
+def test_templates_and_sockets_are_no_requests_beside_the_calls_of_a_script(service, tenant, get, scope):
+    exports = [
+        request({"script": [span(start=START)]}, scope=scope),
+        request({"script": kinds.query(START, False).spans}),
+    ]
+    service.feed(exports, tenant=tenant)
+
+    assert count(get) == {"script": (1, 0)}
+
+
 def test_regular_expression_gives_a_readable_name_and_still_selects_its_request(service, tenant, get):
     def serve(route):
         attributes = {"http.request.method": "GET", "http.route": route}
