@@ -34,13 +34,25 @@ STACK_PATTERNS = {
 # By the semantic conventions, an exception at the levels trace and debug is no problem.
 IS_LOGGED_EXCEPTION = f"{HAS_EXCEPTION} AND severity NOT BETWEEN 1 AND 8"
 
+# Python prints this between an exception and the one that was raised `from` it.
+DIRECT_CAUSE = "The above exception was the direct cause"
+direct_chain = "splitByString('During handling of the above exception', {})[-1]".format
+short_type = "extract({}, '[^.$+]*$')".format
+
+
+def _list_names(type_: str, message: str, stack: str) -> str:
+    """Return SQL for the texts by which an exception is recognized, including the types of its direct causes."""
+    causes = f"arrayPopBack(splitByString('{DIRECT_CAUSE}', {direct_chain(stack)}))"
+    types = f"arrayMap(part -> {short_type('extract(part, {after_frames:String})')}, {causes})"
+    return f"arrayFilter(text -> text != '', arrayConcat([{short_type(type_)}, {message}], {types}))"
+
+
 # The same exception has the same type, with or without its module, or the same message: on spans, Node.js replaces
 # the type by the error's code. Web servers log it after its span has ended, so without a trace its second is compared.
-_SHORT_TYPE = "extract({}, '[^.$+]*$')".format
+_EVENT_NAMES = _list_names(*(f"event.attributes['exception.{key}']" for key in ("type", "message", "stacktrace")))
 _PLACE = "if(empty(trace_id), toString(toUnixTimestamp(ts)), hex(trace_id))"
 _OF_SPANS = f"""
-        SELECT cityHash64(service, place, arrayJoin(arrayFilter(text -> text != '', [
-            {_SHORT_TYPE("event.attributes['exception.type']")}, event.attributes['exception.message']])))
+        SELECT cityHash64(service, place, arrayJoin({_EVENT_NAMES}))
         FROM
         (
             SELECT service, trace_id, arrayJoin(arrayFilter(e -> e.name = 'exception', events)) AS event
@@ -115,4 +127,4 @@ def logged_exceptions_sql(*, of_service: bool, of_environment: bool = False, whe
     WHERE (type != '' OR sent_text != '' OR sent_stack != '' OR notEmpty(plain_frames))
         -- Two conditions would run their subquery twice.
         AND arrayAll(key -> key NOT IN ({_OF_SPANS % service}),
-            [cityHash64(service, {_PLACE}, {_SHORT_TYPE("type")}), cityHash64(service, {_PLACE}, full_text)])"""
+            arrayMap(text -> cityHash64(service, {_PLACE}, text), {_list_names("type", "full_text", "stack")}))"""

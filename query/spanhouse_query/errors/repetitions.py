@@ -3,7 +3,7 @@
 Two spans of a process have the same exception if one is an ancestor of the other, and type, message and innermost stack
 frame are equal. Further frames can differ, because Python and .NET extend the stack trace as an exception propagates.
 The innermost span counts, so that retries and siblings count separately. An exception is an event of its span, or a log
-record with its ids.
+record with its ids. One that Python has raised `from` another is compared by that cause.
 """
 
 from collections.abc import Mapping
@@ -13,7 +13,13 @@ import numpy as np
 from spanhouse_calls.regions import array_sql
 from spanhouse_storage.semantics.span_columns import START_NS
 
-from spanhouse_query.errors.logged_exceptions import IS_LOGGED_EXCEPTION
+from spanhouse_query.errors.logged_exceptions import (
+    DIRECT_CAUSE,
+    IS_LOGGED_EXCEPTION,
+    STACK_PATTERNS,
+    direct_chain,
+    short_type,
+)
 from spanhouse_query.filters.log_filter import LOGS_IN_RANGE
 from spanhouse_query.filters.related_spans import marked_ancestors, span_parents
 from spanhouse_query.filters.span_filter import SpanFilter
@@ -24,6 +30,7 @@ from spanhouse_query.store_access.time_range import TimeRange, range_parameters
 # Python prints the innermost frame last; Java, JavaScript, .NET and others print it first. JavaScript prints the file
 # instead of the name of an anonymous function.
 FRAME_PATTERNS = {
+    "after_frames": STACK_PATTERNS["after_frames"],
     "python": r"""([^/"\\]+", line [0-9]+, in [^\s]+)""",
     "others": r"""(?m)^\s+at (?:async |new )*([^\s(]+?)(?::[0-9]+)*(?:[\s(]|$)""",
 }
@@ -82,6 +89,12 @@ async def _list_traces(reader: Reader, sql: str, parameters: Mapping[str, Any]) 
 
 def _identity(type_: str, message: str, stack: str, compared_frames: int, plain_frames: str = "[]") -> str:
     """Return SQL for a hash that stays the same while an exception propagates."""
+    root = f"splitByString('{DIRECT_CAUSE}', {direct_chain(stack)})[1]"
+    cause = f"extractGroups({root}, {{after_frames:String}})"
+    has_cause = f"position({direct_chain(stack)}, '{DIRECT_CAUSE}') > 0"
+    type_ = short_type(f"if({has_cause}, {cause}[1], {type_})")
+    message = f"if({has_cause}, {cause}[2], substringIndex({message}, '\\n', 1))"
+    stack = f"if({has_cause}, {root}, {stack})"
     # Finding all frames of a long stack trace takes several times as long as finding its first.
     others = "[extract(%s, {others:String})]" if compared_frames == 1 else "extractAll(%s, {others:String})"
     frames = f"{plain_frames}, arrayReverse(extractAll({stack}, {{python:String}})), {others % stack}"

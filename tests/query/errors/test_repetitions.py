@@ -1,5 +1,6 @@
 """An exception counts once, however many nested spans it passes."""
 
+import traceback
 from collections import Counter
 
 import pytest
@@ -137,3 +138,32 @@ def test_log_records_count_like_events_in_any_order(service, tenant):
     expected = dict.fromkeys(spans, 1) | {name: count for name, (_, count) in CASES.items()}
     assert count_by_service(service, tenant) == expected
     assert count_by_service(service, tenant, q='service = nested and operation != "level 2"') == {"nested": 1}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_on_spans", [(True, True), (False, True), (True, False)], ids=["both", "outer", "inner"])
+@pytest.mark.parametrize(("is_cause", "count"), [(True, 1), (False, 2)], ids=["cause", "failed handler"])
+def test_exception_and_its_wrapper_are_one_failure_in_spans_and_logs(service, tenant, is_on_spans, is_cause, count):
+    def describe(error):
+        texts = type(error).__name__, str(error), "".join(traceback.format_exception(error))
+        return dict(zip(("exception.type", "exception.message", "exception.stacktrace"), texts, strict=True))
+
+    try:
+        try:
+            raise ConnectionError("refused\nIs the server running?")
+        except ConnectionError as error:
+            inner = describe(error)
+            if is_cause:
+                raise RuntimeError("no storage") from error
+            raise RuntimeError("no storage")  # noqa: B904
+    except RuntimeError as error:
+        outer = describe(error)
+    server, client = tree(None, [None])
+    for item, attributes, is_on_span in zip((client, server), (inner, outer), is_on_spans, strict=True):
+        if is_on_span:
+            item.events.append(Span.Event(name="exception", attributes=key_values(attributes)))
+    service.feed([request({"web": [server, client]})], tenant=tenant)
+    records = [record("failed", at=START, span=server, attributes=attributes) for attributes in (inner, outer)]
+    store_logs(service.store, logs_request({"web": records}), tenant=tenant)
+
+    assert [group["count"] for group in service.get("/api/v1/errors", SINCE, tenant=tenant)["groups"]] == [1] * count
