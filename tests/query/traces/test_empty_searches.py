@@ -1,8 +1,11 @@
 """A search for spans without a match runs few statements, and its hints read no values of attributes."""
 
 import random
+from itertools import chain
 
 import pytest
+from spanhouse_instrumentation.privacy.setup import DEFAULT_DROPS
+from spanhouse_query.traces.hints.names import REMOVED_BY_DEFAULT
 from spanhouse_storage import QueryPool
 
 from tests.query.service import fresh_tenant
@@ -80,3 +83,10 @@ def test_repeated_search_finds_new_keys_and_services(service, tenant):
     service.feed([export], tenant=tenant)
 
     assert [search(q) for q in filters] == [(1, 0), (1, 0), (1, 0), (0, 0)]
+
+
+def test_hint_says_that_the_instrumentation_removes_an_attribute(service, shared_tenant):
+    (hint,) = service.get("/api/v1/traces", {**RANGE, "q": "user.id = 7"}, tenant=shared_tenant)["hints"]
+
+    assert "spanhouse-run removes it, unless SPANHOUSE_OTEL_PRIVACY_RULES has `- keep: user.id`" in hint
+    assert set(chain(*DEFAULT_DROPS)) == REMOVED_BY_DEFAULT

@@ -20,6 +20,12 @@ from spanhouse_query.traces.hints.advisor import MAX_CHECKS, SECONDS_PER_STEP, A
 # What `status >= 400` and `status >= 500` mean for log lines that have the status only in their text.
 _STATUS_IN_BODY = {"400": r"body =~ '\b[45]\d\d\b'", "500": r"body =~ '\b5\d\d\b'"}
 
+# The attributes that the Python instrumentation does not send without a privacy rule.
+REMOVED_BY_DEFAULT = frozenset(
+    {"user.id", "user.name", "user.full_name", "user.email", "enduser.id", "enduser.username", "client.address"}
+    | {"client.socket.address", "http.client_ip", "network.peer.address", "net.sock.peer.addr", "net.peer.ip"}
+)
+
 
 async def check_names(advisor: Advisor, terms: list[Term], *, is_empty: bool) -> list[Attribute]:
     """Report and return the attributes that the selected services do not have."""
@@ -110,6 +116,8 @@ def _report_missing(
         message = f"no {row}{of_service} in the time range has the attribute {term.token.text}"
     else:
         message = f"none of the latest {row}s{of_service} has the attribute {term.token.text}"
+    if name.key in REMOVED_BY_DEFAULT:
+        message += f"; spanhouse-run removes it, unless SPANHOUSE_OTEL_PRIVACY_RULES has `- keep: {name.key}`"
     advisor.add_unknown(message, similar, suggestions)
 
 
