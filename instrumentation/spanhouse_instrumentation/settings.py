@@ -138,7 +138,7 @@ class Settings:
         "", LIST, "Import names of installed packages that count as the program's own code, for jobs and stacks."
     )
     find_jobs: bool | None = _option(
-        "auto", SWITCH, "Trace the functions that any library calls as jobs. `auto` does so for the tested workers."
+        "auto", SWITCH, "Trace the functions that any library calls as jobs. `auto` does so only for workers."
     )
     peer_trust: str = _option("link", TRUST, "How to use the trace context of unknown peers.")
 

@@ -25,6 +25,13 @@ class SourceFile(NamedTuple):
 
 
 @lru_cache(maxsize=4096)
+def is_own_file(filename: str, own_packages: tuple[str, ...]) -> bool:
+    """Return `is_own`, without the cost of a name for the thousand files of libraries that a program loads."""
+    is_library = not own_packages and ("/site-packages/" in filename or filename.startswith(f"{_STANDARD_LIBRARY}/"))
+    return not (is_library and ".." not in filename) and classify_file(filename, own_packages).is_own
+
+
+@lru_cache(maxsize=4096)
 def classify_file(filename: str, own_packages: tuple[str, ...]) -> SourceFile:
     """All files are the program's own, except for those of Python and of installed packages that are not listed."""
     if filename.startswith("<"):  # generated code

@@ -6,7 +6,9 @@ from types import ModuleType
 
 INSTRUMENTATIONS: dict[str, dict[str, str]] = {
     "ddtrace": {"ddtrace": "coexistence.ddtrace:hide_flask_hooks"},
+    "haystack": {"haystack": "coexistence.haystack:trace_haystack"},
     "logfire": {"logfire": "coexistence.logfire:copy_logfire_spans"},
+    "pydantic-ai": {"pydantic_ai": "coexistence.own_tracing:trace_pydantic_ai"},
     "sentry": {"sentry_sdk.transport": "coexistence.sentry:exclude_transport"},
 }
 

@@ -16,22 +16,22 @@ from spanhouse_instrumentation.concurrency.threads import call_in
 from spanhouse_instrumentation.concurrency.waits import keep_trace
 
 
-class _ThreadJob:
+class ThreadJob:
     """A function that runs in the trace context in which it was submitted, and unpickles to the original function."""
 
     def __init__(self, function: Callable[..., Any]) -> None:
-        self._function = function
+        self.function = function
         self._context = get_current()
 
     def __call__(self, /, *args: Any, **kwargs: Any) -> Any:
         token = keep_trace(self._context)
         try:
-            return call_in(self._context, self._function, *args, **kwargs)
+            return call_in(self._context, self.function, *args, **kwargs)
         finally:
             token.var.reset(token)
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return getitem, ([self._function], 0)
+        return getitem, ([self.function], 0)
 
 
 def propagate_context_to_executors() -> None:
@@ -44,5 +44,5 @@ def _submit(submit: Callable[..., Any], executor: Any, args: Any, kwargs: Any) -
     # Interpreters can also share functions that cannot be pickled, but not within a wrapper.
     interpreter_pool = getattr(sys.modules.get("concurrent.futures.interpreter"), "InterpreterPoolExecutor", ())
     if args and not isinstance(executor, interpreter_pool):
-        args = (_ThreadJob(args[0]), *args[1:])
+        args = (ThreadJob(args[0]), *args[1:])
     return submit(*args, **kwargs)

@@ -124,8 +124,8 @@ def leave_expired_trace(wait_start: int) -> None:
         run_in(Context())
 
 
-def has_span(context: Context) -> bool:
-    """Return whether a trace context contains a span, which would be the parent of new spans."""
+def has_span(context: Context | None = None) -> bool:
+    """Return whether a trace context, or the current one, contains a span, which would be the parent of new spans."""
     span = trace.get_current_span(context)
     return is_open_request(span) or span.get_span_context().is_valid
 

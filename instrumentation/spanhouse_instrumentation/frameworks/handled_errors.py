@@ -1,6 +1,6 @@
-"""No error status for a request whose exception is answered with a status code below 500.
+"""The exceptions that a framework answers itself. With a status code from 500 on, they are on the request's span.
 
-An exception that the framework treats as a crash remains an event of the span.
+Below 500, the request has no error status. An exception that the framework treats as a crash remains an event.
 """
 
 from __future__ import annotations
@@ -16,13 +16,14 @@ from wrapt import wrap_function_wrapper
 
 from spanhouse_instrumentation.call_hooks import call_before
 from spanhouse_instrumentation.errors import describe_error, suppress_errors
+from spanhouse_instrumentation.lifecycle.caught_errors import remember_error
 
 _SERVER_ERROR = 500
 
 
 def correct_django_status() -> None:
-    """Patch OpenTelemetry's middleware, which takes every exception of a view for an error, even `Http404`."""
-    from django.core import exceptions  # type: ignore[import-untyped]
+    """Patch OpenTelemetry's middleware, which sees only the exceptions of views, and takes even `Http404` for one."""
+    from django.core import exceptions, signals  # type: ignore[import-untyped]
     from django.http import Http404  # type: ignore[import-untyped]
     from django.http.multipartparser import MultiPartParserError  # type: ignore[import-untyped]
 
@@ -35,14 +36,20 @@ def correct_django_status() -> None:
             if not isinstance(error, client_errors):
                 request.META[middleware._environ_span_key].record_exception(error)
 
-    module = "opentelemetry.instrumentation.django.middleware.otel_middleware"
-    call_before(module, "_DjangoMiddleware.process_response", remove_exception)
+    @suppress_errors(default=None)
+    def store_exception(request: Any = None, **_: Any) -> None:
+        if request is not None and upstream._environ_span_key in request.META:
+            request.META[upstream._environ_exception_key] = sys.exc_info()[1]
+
+    upstream = sys.modules["opentelemetry.instrumentation.django.middleware.otel_middleware"]._DjangoMiddleware
+    call_before(upstream, "process_response", remove_exception)
+    signals.got_request_exception.connect(store_exception, weak=False, dispatch_uid=__name__)
 
 
 def correct_falcon_status(upstream: ModuleType) -> None:
-    """Patch OpenTelemetry's middleware, which reports 500 whatever the program's error handler has answered.
+    """Patch OpenTelemetry's middleware, which reports 500 after an exception and 404 before routing, whatever the answer.
 
-    It also ends the span before a streamed body.
+    It also records no exception, and ends the span before a streamed body.
     """
     from spanhouse_instrumentation.frameworks.stream import follow_generator
 
@@ -50,14 +57,27 @@ def correct_falcon_status(upstream: ModuleType) -> None:
         if isinstance(response.status, int):
             # OpenTelemetry raises an exception unless the status is text. Falcon would convert it next.
             response.status = upstream.falcon.code_to_http_status(response.status)
-        if int(response.status[:3]) < _SERVER_ERROR:
-            request.env.pop(upstream._ENVIRON_EXC, None)
+        remember_error(request.env.get(upstream._ENVIRON_SPAN_KEY), request.env.pop(upstream._ENVIRON_EXC, None))
+
+    def pretend_resource(process: Callable[..., Any], _middleware: Any, args: Any, kwargs: Any) -> Any:
+        return process(*args[:2], True, *args[3:], **kwargs)
 
     def follow_stream(_middleware: Any, request: Any, response: Any, *_: Any, **__: Any) -> None:
         response.stream = follow_generator(request.env.get(upstream._ENVIRON_SPAN_KEY), response.stream)
 
+    wrap_function_wrapper(upstream, "_TraceMiddleware.process_response", pretend_resource)
     call_before(upstream, "_TraceMiddleware.process_response", remove_exception)
     call_before(upstream, "_TraceMiddleware.process_response", follow_stream)
+
+
+def record_asgi_errors() -> None:
+    """Patch OpenTelemetry, which misses an exception that a handler answers, while that exception is being handled."""
+
+    def remember(_instance: None, span: Any, status_code: Any, *_: Any, **__: Any) -> None:
+        if span and span.is_recording() and int(status_code) >= _SERVER_ERROR:
+            remember_error(span, sys.exc_info()[1])
+
+    call_before("opentelemetry.instrumentation.asgi", "set_status_code", remember)
 
 
 def correct_fastapi_status() -> None:
@@ -92,4 +112,9 @@ def correct_flask_status(upstream: ModuleType) -> None:
         remove_exception(response, *args[-1:], *kwargs.values())
         return response
 
+    def remember(_application: Any, *args: Any, **kwargs: Any) -> None:
+        if span := flask.request.environ.get(upstream._ENVIRON_SPAN_KEY):
+            remember_error(span, *args[-1:], *kwargs.values())
+
     wrap_function_wrapper(flask, "Flask.handle_exception", handle_exception)
+    call_before(flask, "Flask.handle_user_exception", remember)

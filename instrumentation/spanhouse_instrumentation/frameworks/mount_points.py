@@ -53,8 +53,11 @@ def watch_flask(flask: Any) -> None:
 
 def watch_django(middleware: Any) -> None:
     def name_request(_middleware: Any, request: Any, _response: Any) -> None:
+        route = getattr(request.resolver_match, "route", None)
         if mount_point := find_mount_point(request.META):
-            complete_route(mount_point, getattr(request.resolver_match, "route", None))
+            complete_route(mount_point, route)
+        elif route == "" and (span := request.META.get(middleware._environ_span_key)):
+            complete_route(MountPoint("", span), route)  # OpenTelemetry takes the name of the view for the empty route
 
     call_before(middleware, "process_response", name_request)
 

@@ -64,6 +64,7 @@ def adjust(instrumentation: str, upstream: ModuleType) -> None:
             from spanhouse_instrumentation.frameworks.mounts import trace_mounted_applications
 
             trace_mounted_applications(upstream)
+            handled_errors.record_asgi_errors()
             if instrumentation == "fastapi":
                 handled_errors.correct_fastapi_status()
                 classes.restore_class(upstream.fastapi, "FastAPI", upstream.FastAPIInstrumentor())

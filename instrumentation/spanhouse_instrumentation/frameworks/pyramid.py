@@ -6,6 +6,7 @@ OpenTelemetry starts a span only after routing, so the commit of a transaction i
 from __future__ import annotations
 
 import re
+from contextlib import ExitStack
 from functools import partial
 from types import SimpleNamespace
 from typing import Any
@@ -14,6 +15,7 @@ from wrapt import wrap_function_wrapper
 
 from spanhouse_instrumentation.errors import suppress_errors
 from spanhouse_instrumentation.frameworks.stream import follow_generator
+from spanhouse_instrumentation.lifecycle.caught_errors import remember_error
 
 # A placeholder with a regular expression, such as `{year:\d{4}}`.
 _PLACEHOLDER = re.compile(r"\{(\w+):(?:[^{}]|\{[^{}]*\})*\}")
@@ -51,9 +53,18 @@ def trace_all_tweens(package: Any) -> None:
             name = f"{name} {route}"
         span.update_name(name)
 
+    @suppress_errors(default=None)
+    def replace_error(request: Any) -> None:
+        """Report the exception that a view has answered. OpenTelemetry takes a response with 5xx itself for one."""
+        if activation := request.environ.get(upstream._ENVIRON_ACTIVATION_KEY):
+            remember_error(request.environ[upstream._ENVIRON_SPAN_KEY], getattr(request, "exception", None))
+            new_activation = request.environ[upstream._ENVIRON_ACTIVATION_KEY] = ExitStack()
+            new_activation.callback(activation.__exit__, None, None, None)
+
     def handle(handler: Any, request: Any) -> Any:
         start(request)
         response = handler(request)
+        replace_error(request)
         if hasattr(response, "_app_iter"):  # the property would remove Content-Length
             response._app_iter = follow_generator(request.environ.get(upstream._ENVIRON_SPAN_KEY), response._app_iter)
         return response

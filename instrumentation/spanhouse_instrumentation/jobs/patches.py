@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from types import ModuleType
 
-from spanhouse_instrumentation.jobs.finder.libraries import WORKERS
-
 INSTRUMENTATIONS: dict[str, dict[str, str]] = {
+    "apscheduler": {"apscheduler.schedulers.base": "jobs.apscheduler:separate_jobs"},
     "arq": {"arq": "jobs.arq:trace_jobs"},
     "boto3": {"botocore.client": "jobs.sqs:trace_messages"},
     "django-tasks": {
@@ -23,9 +22,7 @@ INSTRUMENTATIONS: dict[str, dict[str, str]] = {
     "dramatiq": {"dramatiq": "jobs.dramatiq:trace_jobs"},
     "faststream": {"faststream": "jobs.faststream:trace_brokers"},
     "rq": {"rq": "jobs.rq:trace_jobs"},
-    **{name: dict.fromkeys(modules, "jobs.finder.events:find_jobs_of_worker") for name, modules in WORKERS.items()},
 }
-INSTRUMENTATIONS["apscheduler"]["apscheduler.schedulers.base"] = "jobs.apscheduler:separate_jobs"
 
 
 def adjust(instrumentation: str, upstream: ModuleType) -> None:

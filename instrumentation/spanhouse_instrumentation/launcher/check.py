@@ -20,9 +20,7 @@ from spanhouse_instrumentation.export.request import compress
 from spanhouse_instrumentation.export.response import NOT_FOUND_HINT, ExportResult
 from spanhouse_instrumentation.export.spool_file import prepare_directory
 from spanhouse_instrumentation.export.transport import create_endpoint
-from spanhouse_instrumentation.jobs.finder.libraries import WORKERS
-from spanhouse_instrumentation.launcher.inventory import InstrumentationStatus, list_instrumentations
-from spanhouse_instrumentation.launcher.own_tracing import find_settings
+from spanhouse_instrumentation.launcher.inventory import InstrumentationStatus, find_steps, list_instrumentations
 from spanhouse_instrumentation.launcher.target import resolve_command
 from spanhouse_instrumentation.noise.provider import create_counters, load_noise
 from spanhouse_instrumentation.otel_variables import SIGNALS, Signal
@@ -83,10 +81,10 @@ def _describe_instrumentations(instrumentations: Sequence[InstrumentationStatus]
     absent = [status.name for status in instrumentations if status.state == "absent"]
     off = [status for status in instrumentations if status.state == "off"]
     yield from _format_names("Instrumented when the program imports it", on or ["nothing"])
-    if workers := [name for name in on if name in WORKERS]:
+    if workers := [status.name for status in instrumentations if status.state == "jobs"]:
         yield from _format_names("Each job of these begins a trace, instead of continuing that of its sender", workers)
-    if settings := find_settings():
-        yield from _format_table("These have tracing of their own, which completes their traces", settings)
+    if steps := find_steps():
+        yield from _format_table("These have tracing of their own, which completes their traces", steps)
     if off:
         yield from _format_table("Not instrumented", {status.name: status.reason for status in off})
     if absent:

@@ -14,7 +14,7 @@ class _Kind:
     gap: str  # what is missing in traces, and what to do
     packages: str  # well-known packages that use no traced library
     summary: str = "(?!)"  # a pattern that finds other packages by their own description
-    has_jobs: bool = False  # whether --find-jobs finds its calls of the program
+    has_jobs: bool = False  # whether the finder gives spans to its work
 
 
 _SERVER = _Kind(
@@ -35,35 +35,43 @@ _DRIVER = _Kind(
     r"\b(?:database|\w*sql|postgres|\w+db|clickhouse|redis|memcached?)\b.{0,20}\b(?:driver|client|connector)\b"
     r"|\b(?:driver|client|connector) for .{0,20}(?:database|sql|postgres|db\b)|\bdb-?api\b",
 )
-_QUEUE = _Kind(
-    "its messages have no spans: use --find-jobs with Python 3.12 or newer. To continue the sender's trace instead, "
-    "call peers.inject in the sender, and start a CONSUMER span with the context of peers.extract in the receiver",
-    "aiomqtt django-q2 nats-py paho-mqtt procrastinate pulsar-client pyzmq saq stomp-py taskiq websockets",
-    r"\b(?:task|job|work|message) queues?\b|\bbackground (?:tasks|jobs)\b|\b(?:mqtt|stomp|nats) client\b",
+_BROKER = _Kind(
+    "only the functions that it calls can be jobs, and they begin new traces: call peers.inject in the sender, and "
+    "start a CONSUMER span with the context of peers.extract in the receiver",
+    "aiomqtt nats-py paho-mqtt pulsar-client pyzmq stomp-py websockets",
+    r"\bmessage queues?\b|\b(?:mqtt|stomp|nats) client\b",
+)
+_WORKER = _Kind(
+    "its jobs and their errors have no spans: use Python 3.12 or newer without --no-find-jobs, or decorate each "
+    "with tracer.start_as_current_span(NAME)",
+    "aiocron apscheduler dask django-q2 huey luigi procrastinate rocketry saq schedule taskiq temporalio",
+    r"\b(?:task|job|work) (?:queues?|schedul(?:er|ing))\b|\bbackground (?:tasks|jobs)\b",
     has_jobs=True,
 )
+_AGENT_GAP = (
+    "its runs are no requests, and the errors of its tools may be missing: install an instrumentation for it, or "
+    "put each run into tracer.start_as_current_span(NAME)"
+)
+_KNOWN_AGENT = _Kind(
+    _AGENT_GAP, "ag2 agno crewai langchain langgraph llama-index-core openai-agents smolagents", has_jobs=True
+)
+_AGENT = _Kind(_AGENT_GAP, "dspy", r"\b(?:(?:ai|llm|multi)[ -]agents?|agentic|agents? (?:framework|sdk))\b")
 _USER_INTERFACE = _Kind(
     "the runs of your functions are not requests of their own, and their errors may be missing: put each into "
     "tracer.start_as_current_span(NAME, opentelemetry.context.Context()), which also works as a decorator",
     "chainlit dash flet gradio marimo mesop nicegui panel reflex shiny solara streamlit taipy-gui",
-)
-_SCHEDULER = _Kind(
-    "its jobs and their errors have no spans: use --find-jobs with Python 3.12 or newer, or decorate each with "
-    "tracer.start_as_current_span(NAME)",
-    "aiocron luigi rocketry schedule",
-    r"\b(?:job|task) schedul(?:er|ing)\b",
-    has_jobs=True,
 )
 _GRAPHQL = _Kind(
     "all operations have one name, and errors of resolvers are missing: run each top-level resolver in a span with "
     "the attribute graphql.operation.name",
     "ariadne graphene tartiflette",
 )
-_FOUND_JOBS = "only what --find-jobs finds has spans: each call of your functions begins a trace"
-_KINDS = (_SERVER, _CLIENT, _DRIVER, _QUEUE, _SCHEDULER, _USER_INTERFACE, _GRAPHQL)
+FOUND_JOBS = "each of its jobs begins a trace"
+_KINDS = (_SERVER, _CLIENT, _DRIVER, _WORKER, _BROKER, _KNOWN_AGENT, _AGENT, _USER_INTERFACE, _GRAPHQL)
 # These are parts of traced libraries, or their packages have other names than their instrumentations.
 _COVERED = re.compile(
     r"(?:opentelemetry|spanhouse|types|pytest|psycopg2?|httpcore2?|aiohttp|mysql-connector|django-tasks)(?:-.*)?"
+    r"|(?:haystack|pydantic-ai)(?:-.*)?"
     r"|aiosqlite|cassandra-driver|distributed|django-apscheduler|hiredis|httplib2|motor|pyuwsgi|scylla-driver"
 )
 
@@ -76,9 +84,9 @@ def find_gaps(instrumented_names: Collection[str], *, finds_jobs: bool = False) 
         if name in instrumented or _COVERED.fullmatch(name):
             continue
         if kind := next((kind for kind in _KINDS if name in kind.packages.split()), None):
-            yield name, _FOUND_JOBS if finds_jobs and kind.has_jobs else kind.gap
+            yield name, FOUND_JOBS if finds_jobs and kind.has_jobs else kind.gap
         elif kind := _guess_kind(package, instrumented):
-            yield name, _FOUND_JOBS if finds_jobs and kind.has_jobs else f"probably {kind.gap}"
+            yield name, FOUND_JOBS if finds_jobs and kind.has_jobs else f"probably {kind.gap}"
 
 
 def find_installed_packages() -> dict[str, Distribution]:
@@ -98,7 +106,11 @@ def _guess_kind(package: Distribution, instrumented: set[str]) -> _Kind | None:
     requirements = [requirement for requirement in package.requires or () if "extra ==" not in requirement]
     dependencies = {_normalize(re.split(r"[^\w.-]", requirement)[0]) for requirement in requirements}
     # A client that is built on a traced one has its spans. A queue that is built on Redis still loses the context.
-    carriers = {"celery", "dramatiq", "rq"} if kind is _QUEUE else instrumented - {"click", "jinja2", "structlog"}
+    carriers = instrumented - {"click", "jinja2", "structlog"}
+    if kind in (_WORKER, _BROKER):
+        carriers = {"celery", "dramatiq", "rq"}
+    elif kind is _AGENT:
+        carriers = {"opentelemetry-api", *_KNOWN_AGENT.packages.split()}
     return None if dependencies & carriers else kind
 
 

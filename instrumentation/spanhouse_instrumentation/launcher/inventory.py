@@ -13,9 +13,9 @@ from opentelemetry.util._importlib_metadata import EntryPoint, entry_points
 from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
-from spanhouse_instrumentation.jobs.finder.libraries import HAS_MONITORING, WORKERS
-from spanhouse_instrumentation.launcher.gaps import find_gaps, find_installed_packages
-from spanhouse_instrumentation.launcher.own_tracing import SETTINGS
+from spanhouse_instrumentation.coexistence.own_tracing import STEPS
+from spanhouse_instrumentation.jobs.finder.libraries import finds_jobs
+from spanhouse_instrumentation.launcher.gaps import FOUND_JOBS, find_gaps, find_installed_packages
 from spanhouse_instrumentation.libraries import MODULES
 from spanhouse_instrumentation.otel_variables import disabled_names
 from spanhouse_instrumentation.settings import Settings
@@ -32,7 +32,8 @@ class InstrumentationStatus:
     """Whether the instrumentation of a library is active."""
 
     name: str
-    state: Literal["on", "off", "absent"]  # `off` for a reason that users can change, `absent` without the library
+    # `jobs` if only the finder traces it, `off` for a reason that users can change, `absent` without the library
+    state: Literal["on", "jobs", "off", "absent"]
     reason: str = ""
 
 
@@ -44,17 +45,16 @@ def list_instrumentations(settings: Settings, environment: Mapping[str, str]) ->
         statuses[entry_point.name] = _check_instrumentation(entry_point, settings, environment)
     for name, patches in OWN_INSTRUMENTATIONS.items():
         statuses[name] = InstrumentationStatus(name, "on" if any(map(_is_installed, patches)) else "absent")
-    for name in WORKERS:
-        if statuses[name].state == "on":
-            statuses[name] = _check_worker(name, settings)
 
     disabled = disabled_names(environment.get("OTEL_PYTHON_DISABLED_INSTRUMENTATIONS", ""))
     for name in statuses:
         if disabled & {name, "*"}:
             statuses[name] = InstrumentationStatus(name, "off", "disabled by OTEL_PYTHON_DISABLED_INSTRUMENTATIONS")
 
-    for name, gap in find_gaps([*statuses, *SETTINGS], finds_jobs=HAS_MONITORING and bool(settings.find_jobs)):
-        statuses[name] = InstrumentationStatus(name, "off", gap)
+    # APScheduler's patch only separates its jobs. Temporal's own tracing is an addition to those that are found.
+    traced = {*statuses, *STEPS} - {"apscheduler", "temporalio"}
+    for name, gap in find_gaps(traced | disabled, finds_jobs=finds_jobs(settings, disabled)):
+        statuses[name] = InstrumentationStatus(name, "jobs" if gap == FOUND_JOBS else "off", gap)
     return sorted(statuses.values(), key=lambda status: status.name.lower())
 
 
@@ -62,12 +62,10 @@ def _is_installed(module: str) -> bool:
     return find_spec(module.partition(".")[0]) is not None
 
 
-def _check_worker(name: str, settings: Settings) -> InstrumentationStatus:
-    if not HAS_MONITORING:
-        return InstrumentationStatus(name, "off", "its jobs and their errors have no spans: use Python 3.12 or newer")
-    if settings.find_jobs is False:
-        return InstrumentationStatus(name, "off", "disabled by SPANHOUSE_OTEL_FIND_JOBS")
-    return InstrumentationStatus(name, "on")
+def find_steps() -> dict[str, str]:
+    """Return what turns on the tracing of each installed library that has its own."""
+    installed = find_installed_packages().keys()
+    return {name: step.text for name, step in STEPS.items() if installed & {name, *step.packages}}
 
 
 def _check_instrumentation(

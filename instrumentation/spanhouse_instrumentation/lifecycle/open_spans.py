@@ -18,6 +18,7 @@ from opentelemetry.sdk.trace import Span, SpanProcessor
 from opentelemetry.trace import SpanKind, StatusCode
 
 from spanhouse_instrumentation.errors import describe_error, suppress_errors
+from spanhouse_instrumentation.lifecycle.caught_errors import record_caught_errors
 
 _ENTRY_KINDS = (SpanKind.SERVER, SpanKind.CONSUMER)
 _SETTERS = ("add_event", "add_link", "end", "set_attribute", "set_attributes", "set_status", "update_name")
@@ -59,6 +60,7 @@ def forget_all() -> None:
 
 def before_end(span: Any) -> None:
     """Complete the outcome of a call, request or job, from the exception that is passing through it."""
+    record_caught_errors(span)
     start = _open_spans.pop(span, None)
     if start is None:
         return

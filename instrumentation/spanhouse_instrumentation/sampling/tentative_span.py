@@ -30,6 +30,7 @@ class TentativeSpan(NonRecordingSpan):
         self.name = name
         self.kind = kind
         self.attributes: dict[str, Any] = {}
+        self.has_exception = False
         self._status = Status()
         self._on_end: Callable[[TentativeSpan, int], None] | None = on_end
         self._calls: deque[Callable[[Span], None]] = deque(maxlen=_MAX_CALLS)
@@ -71,6 +72,7 @@ class TentativeSpan(NonRecordingSpan):
         escaped: bool = False,
     ) -> None:
         time_ns = timestamp or time.time_ns()
+        self.has_exception = True
         self._calls.append(lambda span: span.record_exception(exception, attributes, time_ns, escaped))
 
     def end(self, end_time: int | None = None) -> None:

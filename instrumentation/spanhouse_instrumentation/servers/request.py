@@ -6,6 +6,7 @@ better chance to see the route.
 
 from __future__ import annotations
 
+import sys
 import time
 from contextvars import ContextVar
 from threading import RLock
@@ -16,6 +17,7 @@ from opentelemetry.context import Context, attach, detach, get_value
 from opentelemetry.instrumentation._semconv import HTTP_DURATION_HISTOGRAM_BUCKETS_NEW
 
 from spanhouse_instrumentation.errors import suppress_errors
+from spanhouse_instrumentation.lifecycle.caught_errors import record_caught_errors, remember_error
 from spanhouse_instrumentation.lifecycle.open_spans import is_failure, record_error, watch
 from spanhouse_instrumentation.own_providers import get_meter, get_tracer
 from spanhouse_instrumentation.servers.attributes import is_excluded, read_attributes, read_headers
@@ -102,6 +104,8 @@ class Request:
         if self.is_open:
             self.is_claimed = True
             self.status_code = int(status_code)
+            if self.status_code >= 500:  # error pages are often sent while their exception is handled
+                remember_error(self, sys.exc_info()[1])
             self.route = self.route or read_route(self._scope) or find_route_in_callers(self.status_code)
 
     @suppress_errors(default=None)
@@ -129,6 +133,7 @@ class Request:
         if self._scope.get("type") != "websocket":
             seconds = max(time.time_ns() - self._start_time, 0) / 1e9
             _durations.record(seconds, outcome, trace.set_span_in_context(span))
+        record_caught_errors(span, self)
         span.end()
 
     @suppress_errors(default=Context())

@@ -10,8 +10,10 @@ from opentelemetry.instrumentation.distro import BaseDistro  # type: ignore[attr
 from opentelemetry.util._importlib_metadata import EntryPoint
 
 from spanhouse_instrumentation.coexistence.conventions import use_stable_conventions
-from spanhouse_instrumentation.errors import suppress_errors
+from spanhouse_instrumentation.coexistence.own_tracing import name_steps_when_imported
+from spanhouse_instrumentation.errors import suppress_errors, warn_once
 from spanhouse_instrumentation.import_hooks import when_imported
+from spanhouse_instrumentation.jobs.finder.libraries import finds_jobs
 from spanhouse_instrumentation.otel_variables import disabled_names
 from spanhouse_instrumentation.own_environment import own_environment
 from spanhouse_instrumentation.settings import Settings
@@ -41,10 +43,14 @@ class SpanhouseDistro(BaseDistro):  # type: ignore[misc]
         for name in OWN_INSTRUMENTATIONS:
             if not excluded_names & {name, "*"}:
                 patch_when_imported(name)
-        if self._settings.find_jobs:
-            from spanhouse_instrumentation.jobs.finder.events import find_all_jobs
+        if "*" not in excluded_names:
+            name_steps_when_imported(excluded_names)
+        if finds_jobs(self._settings, excluded_names):
+            from spanhouse_instrumentation.jobs.finder.events import find_jobs
 
-            find_all_jobs()
+            find_jobs(self._settings, excluded_names)
+        elif self._settings.find_jobs:
+            warn_once("SPANHOUSE_OTEL_FIND_JOBS is ignored: it needs Python 3.12 or newer")
         if not excluded_names & {"logging", "*"} and exporter_names("logs", own_environment(os.environ)):
             from spanhouse_instrumentation.logs.forwarding import forward_logging
 

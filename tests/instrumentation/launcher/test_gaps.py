@@ -1,7 +1,7 @@
 import sys
 
 import pytest
-from spanhouse_instrumentation.launcher.gaps import find_gaps
+from spanhouse_instrumentation.launcher.gaps import FOUND_JOBS, find_gaps
 
 from tests.instrumentation.running import environment, run
 
@@ -13,12 +13,14 @@ from tests.instrumentation.running import environment, run
         ("gradio", "Requires-Dist: urllib3", "the runs of your functions are not requests"),
         ("streamlit", "", "the runs of your functions are not requests"),
         ("ariadne", "", "all operations have one name"),
-        ("Rocketry", "", "its jobs and their errors have no spans: use --find-jobs"),
+        ("Rocketry", "", "its jobs and their errors have no spans"),
         ("pyodbc", "", "its queries have no spans"),
         ("other", "Summary: A fast WSGI server", "probably its requests have no server spans"),
         ("other", "Summary: A MySQL driver\nRequires-Dist: urllib3; extra == 'test'", "probably its queries"),
-        ("other", "Summary: A task queue\nRequires-Dist: redis>=5", "probably its messages have no spans"),
-        ("other", "Summary: Simple task queues", "probably its messages have no spans"),
+        ("other", "Summary: A task queue\nRequires-Dist: redis>=5", "probably its jobs and their errors have no"),
+        ("other", "Summary: Simple task queues", "probably its jobs and their errors have no spans"),
+        ("other", "Summary: An MQTT client", "probably only the functions that it calls can be jobs"),
+        ("other", "Summary: Build AI agents\nRequires-Dist: urllib3", "probably its runs are no requests"),
         ("other", "Summary: An HTTP client\nRequires-Dist: urllib3>=2", None),
         ("other", "Summary: Parses dates", None),
         ("Valkey", "", None),
@@ -37,14 +39,14 @@ def test_package_without_an_instrumentation_is_named(name, metadata, gap, tmp_pa
         assert gaps == {}
 
 
-@pytest.mark.parametrize("name", ["schedule", "taskiq"])
-def test_option_to_find_jobs_is_recommended_only_while_it_is_off(name, tmp_path, monkeypatch):
+@pytest.mark.parametrize("name", ["schedule", "taskiq", "smolagents"])
+def test_worker_is_a_gap_only_while_jobs_are_not_found(name, tmp_path, monkeypatch):
     (tmp_path / f"{name}-1.dist-info").mkdir()
     (tmp_path / f"{name}-1.dist-info/METADATA").write_text(f"Name: {name}\n")
     monkeypatch.setattr(sys, "path", [str(tmp_path)])
 
-    assert "use --find-jobs with Python 3.12" in dict(find_gaps([]))[name]
-    assert dict(find_gaps([], finds_jobs=True))[name].startswith("only what --find-jobs finds has spans")
+    assert "start_as_current_span" in dict(find_gaps([]))[name]
+    assert dict(find_gaps([], finds_jobs=True))[name] == FOUND_JOBS
 
 
 @pytest.mark.slow
@@ -59,6 +61,6 @@ def test_library_with_its_own_tracing_is_named_with_the_setting(tmp_path):
     table = output.partition("tracing of their own")[2].partition("\n\n")[0]
     settings = dict(line.split(maxsplit=1) for line in table.splitlines()[1:])
     assert "AIRFLOW__TRACES__OTEL_ON" in settings["apache-airflow"]
-    assert "instrument_all" in settings["pydantic-ai"]
+    assert "pydantic-ai" not in settings  # it is turned on
     assert "TracingInterceptor" in settings["temporalio"]
     assert "prefect" not in settings

@@ -11,111 +11,131 @@ Libraries also call the program for sort keys, properties and hooks. How the nea
 
 from __future__ import annotations
 
+import re
 import sys
-from collections.abc import Sequence
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, field
-from enum import Enum, auto
-from opcode import opname
-from types import FrameType
+from functools import partial
+from types import CodeType, FrameType, FunctionType, MethodType
 from typing import Any, NamedTuple
 from weakref import WeakKeyDictionary
 
-from spanhouse_instrumentation.jobs.finder.libraries import (
-    INTERMEDIATE_PACKAGES,
-    OTHER_CALLERS,
-    POOLS,
-    WEB_SERVERS,
-    WORKERS,
+from spanhouse_instrumentation.concurrency.executors import ThreadJob
+from spanhouse_instrumentation.jobs.finder.frames import (
+    Way,
+    is_intermediate,
+    is_other_caller,
+    is_pool,
+    module_of,
+    package_of,
+    read_way,
 )
-from spanhouse_instrumentation.source_files import classify_file
+from spanhouse_instrumentation.jobs.finder.libraries import INTERMEDIATE_PACKAGES, WEB_SERVERS
+from spanhouse_instrumentation.jobs.finder.workers import Stack, Workers, has_worker_name
+from spanhouse_instrumentation.source_files import is_own_file
 
-_WORKER_MODULES = {module for modules in WORKERS.values() for module in modules}
-_OTHER_PREFIXES = tuple(f"{name}." for name in OTHER_CALLERS)
 _EVENT_LOOP = {"asyncio.base_events", "asyncio.events", "asyncio.runners"}
-_CALLS = {"CALL", "CALL_KW"}
-
-
-class _Way(Enum):
-    STORED_ARGUMENTS = auto()
-    NO_ARGUMENTS = auto()
-    FIXED_ARGUMENTS = auto()
+# The frames beyond these are those of other tasks, or of the parent process.
+_BEGINNINGS = {*_EVENT_LOOP, "multiprocessing.process"}
+_HOOK_CALLER = re.compile(r"(?:^|_)(?:pre|post|before|after|hooks?|initialize|startup|shutdown|setup|teardown)(?:_|$)")
 
 
 class Caller(NamedTuple):
     """The library that runs a job.
 
-    is_worker: whether a test covers it. is_certain: whether the call is a job even if it does no visible work.
+    is_unmistakable: whether the call is no main function. is_certain: whether it is a job even without visible work.
     """
 
     package: str
-    is_worker: bool
+    is_unmistakable: bool
     is_certain: bool
 
 
 @dataclass(slots=True)
 class Callers:
-    """workers: the modules whose jobs are found. finds_all: whether those of other libraries are found too."""
+    """finds_all: whether each library counts as a worker. disabled: the packages that do not."""
 
     own_packages: tuple[str, ...]
-    workers: set[str] = field(default_factory=set)
-    finds_all: bool = False
-    _creators: WeakKeyDictionary[Any, Caller] = field(default_factory=WeakKeyDictionary)
+    finds_all: bool
+    disabled: Collection[str]
+    workers: Workers = field(default_factory=Workers)
+    _creators: WeakKeyDictionary[Any, Caller] = field(default_factory=WeakKeyDictionary)  # by task
+    _submitters: WeakKeyDictionary[CodeType, Caller | None] = field(default_factory=WeakKeyDictionary)
+    _queues: set[str] = field(default_factory=set)  # the packages that have run an unmistakable job
 
     def is_own(self, frame: FrameType) -> bool:
         filename = frame.f_code.co_filename
         if filename == "<dynamic-code>":  # from cloudpickle, which keeps the module's file unless it is a notebook
             filename = str(frame.f_globals.get("__file__", "notebook"))
-        return classify_file(filename, self.own_packages).is_own
+        return is_own_file(filename, self.own_packages)
 
     def find(self, frame: FrameType) -> Caller | None:
         """Return the library that has called a function as a job, or None."""
+        if not self.is_own(frame):  # the run of an agent
+            is_wanted = self.finds_all or not self.workers.is_test_run
+            package = package_of(frame)
+            return Caller(package, True, True) if is_wanted and package not in self.disabled else None
         if self._creators and (task := _find_task(frame)) is not None:
             return self._creators.pop(task, None)
-        libraries = self._list_libraries(frame.f_back)
-        way = _read_way(libraries[0]) if libraries else None
-        is_method = frame.f_code.co_varnames[:1] in (("self",), ("cls",))
-        if way is _Way.NO_ARGUMENTS and is_method:  # libraries call many methods of a subclass
-            way = _Way.FIXED_ARGUMENTS
-        return None if way is None else self._judge(libraries, way)
+        stack, code = self.read_stack(frame.f_back), frame.f_code
+        if not stack.libraries:
+            return None
+        if all(map(is_pool, stack.libraries)) and (submitter := self._submitters.get(code)):
+            return submitter
+        way = read_way(stack.libraries[0].f_code, stack.libraries[0].f_lasti)
+        is_method = code.co_varnames[:1] in (("self",), ("cls",))
+        if way is Way.NO_ARGUMENTS and is_method:  # libraries call many methods of a subclass
+            way = Way.FIXED_ARGUMENTS
+        return None if way is None else self._judge(stack, code, way)
 
-    def notice_task(self, task: Any, frame: FrameType | None) -> None:
+    def notice_task(self, task: Any, frame: FrameType) -> None:
         """Remember which library has created a task of asyncio, because only the event loop calls its coroutine."""
         coroutine_frame = getattr(task.get_coro(), "cr_frame", None)
         if coroutine_frame is None or not self.is_own(coroutine_frame):
             return
-        while frame is not None and _module_of(frame).startswith("asyncio."):
-            frame = frame.f_back
-        if (libraries := self._list_libraries(frame)) and (caller := self._judge(libraries, _Way.STORED_ARGUMENTS)):
+        if caller := self._judge_handover(frame, coroutine_frame.f_code):
             self._creators[task] = caller
 
-    def _list_libraries(self, frame: FrameType | None) -> list[FrameType]:
-        """Return the frames of libraries from the nearest caller on, up to the program or the event loop."""
+    def notice_submission(self, frame: FrameType) -> None:
+        """Remember which library passes a function to a pool of threads, because only the pool calls it."""
+        for code in _list_code(frame.f_locals.values()):
+            if is_own_file(code.co_filename, self.own_packages):
+                self._submitters[code] = self._judge_handover(frame, code)
+
+    def read_stack(self, frame: FrameType | None) -> Stack:
         libraries = []
-        while frame is not None and not self.is_own(frame):
-            module = _module_of(frame)
-            if module in _EVENT_LOOP:
-                break
-            is_pool = f"{module}.{frame.f_code.co_qualname}".startswith(POOLS)
-            if is_pool or module.partition(".")[0] not in INTERMEDIATE_PACKAGES:
+        while frame is not None and module_of(frame) not in _BEGINNINGS:
+            if self.is_own(frame):
+                return Stack(libraries, is_below_program=True)
+            if not is_intermediate(frame):
                 libraries.append(frame)
             frame = frame.f_back
-        return libraries
+        return Stack(libraries, is_below_program=False)
 
-    def _judge(self, libraries: Sequence[FrameType], way: _Way) -> Caller | None:
-        modules = list(map(_module_of, libraries))
-        nearest = modules[0]
-        if nearest not in _WORKER_MODULES and f"{nearest}.".startswith(_OTHER_PREFIXES):
+    def _judge_handover(self, frame: FrameType | None, code: CodeType) -> Caller | None:
+        while frame is not None and package_of(frame) in INTERMEDIATE_PACKAGES and not self.is_own(frame):
+            if module_of(frame) == "asyncio.events":  # a callback of the event loop, or a task of the standard library
+                return None
+            frame = frame.f_back
+        stack = self.read_stack(frame)
+        return self._judge(stack, code, Way.STORED_ARGUMENTS) if stack.libraries else None
+
+    def _judge(self, stack: Stack, code: CodeType, way: Way) -> Caller | None:
+        nearest, packages = stack.libraries[0], set(map(package_of, stack.libraries))
+        package = package_of(nearest)
+        if is_other_caller(nearest) or not packages.isdisjoint((*WEB_SERVERS, *self.disabled)):
             return None
-        package = nearest.partition(".")[0]
-        if not self.workers.isdisjoint(modules) and way is _Way.STORED_ARGUMENTS:
-            return Caller(package, is_worker=True, is_certain=True)
-        if self.finds_all and _WORKER_MODULES.isdisjoint(modules) and not _is_in_web_server(libraries[0]):
-            return Caller(package, is_worker=False, is_certain=way is not _Way.FIXED_ARGUMENTS)
-        return None
-
-
-def _module_of(frame: FrameType) -> str:
-    return str(frame.f_globals.get("__name__"))
+        is_beside_jobs = way is not Way.STORED_ARGUMENTS and package in self._queues
+        if is_beside_jobs or _HOOK_CALLER.search(nearest.f_code.co_name):
+            return None
+        is_unmistakable = way is Way.STORED_ARGUMENTS and has_worker_name(stack)
+        if not self.finds_all and not self.workers.is_worker(stack, code, is_unmistakable=is_unmistakable):
+            return None
+        if is_unmistakable:
+            self._queues.add(package)
+        elif _is_in_web_server(nearest):
+            return None
+        return Caller(package, is_unmistakable, is_certain=way is not Way.FIXED_ARGUMENTS)
 
 
 def _is_in_web_server(frame: FrameType | None) -> bool:
@@ -123,22 +143,27 @@ def _is_in_web_server(frame: FrameType | None) -> bool:
     requests = sys.modules.get("spanhouse_instrumentation.servers.request")  # only servers import it
     if requests and hasattr(requests, "find_request") and requests.find_request():
         return True
-    while frame is not None and (module := _module_of(frame)) not in _EVENT_LOOP:
-        if module.partition(".")[0] in WEB_SERVERS:
+    while frame is not None and module_of(frame) not in _EVENT_LOOP:
+        if package_of(frame) in WEB_SERVERS:
             return True
         frame = frame.f_back
     return False
 
 
-def _read_way(frame: FrameType) -> _Way | None:
-    """Return how a frame calls, or None if its instruction is no call, as for a property or an operator."""
-    instructions, position = frame.f_code.co_code, frame.f_lasti
-    while opname[instructions[position]] == "CACHE":  # the position can be in the data that follow an instruction
-        position -= 2
-    name, argument_count = opname[instructions[position]], instructions[position + 1]
-    if name in _CALLS:
-        return _Way.FIXED_ARGUMENTS if argument_count else _Way.NO_ARGUMENTS
-    return _Way.STORED_ARGUMENTS if name in ("CALL_FUNCTION_EX", "SEND") else None
+def _list_code(values: Iterable[Any]) -> Iterator[CodeType]:
+    """Yield the code of the functions among some arguments. It asks only for types, which runs no code of theirs."""
+    for value in values:
+        kind = type(value)
+        if kind is FunctionType:
+            yield value.__code__
+        elif kind is MethodType:
+            yield from _list_code([value.__func__])
+        elif kind is ThreadJob:
+            yield from _list_code([value.function])
+        elif kind is partial:
+            yield from _list_code([value.func, *value.args[:1]])  # as in `partial(context.run, function)`
+        elif kind is tuple:
+            yield from _list_code(value[:1])
 
 
 def _find_task(frame: FrameType) -> Any:

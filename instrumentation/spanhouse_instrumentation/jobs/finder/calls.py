@@ -77,7 +77,7 @@ class Calls:
             return False
         if outer is not None:
             is_old = time.perf_counter_ns() - outer.start_ns > _MAIN_NS
-            if not caller.is_worker and not (caller.is_certain and is_old):
+            if not caller.is_unmistakable and not (caller.is_certain and is_old):
                 return False
             self._first_calls.pop(id(parent), None)
             outer.hide()
@@ -100,12 +100,14 @@ class Calls:
         function.returns += 1
         if is_stopped_main or not function.is_job:
             set_threshold(span, None)
-        else:
-            inheritance.deadline = 0.0
-            if error is not None and has_failed:
-                record_error(span, error)
-            if call.is_limited:
-                self._limit.end(span, duration)
+            span.end()
+            span._context = INVALID_SPAN_CONTEXT  # the tasks and threads that it has started begin their own traces
+            return
+        inheritance.deadline = 0.0
+        if error is not None and has_failed:
+            record_error(span, error)
+        if call.is_limited:
+            self._limit.end(span, duration)
         span.end()
 
     def give_up(self, function: Function) -> None:
@@ -118,7 +120,7 @@ class Calls:
 
     def abort(self) -> None:
         """Let the jobs fail that a worker abandons in its daemon threads when it exits, as Huey does after SIGTERM."""
-        if any(call.caller.is_worker for call in list(self.open.values())):
+        if any(call.caller.is_unmistakable for call in list(self.open.values())):
             abort_open_spans("SystemExit", "the process has exited during this work")
 
     def _start_span(self, function: Function, frame: FrameType, caller: Caller) -> bool:
@@ -132,7 +134,7 @@ class Calls:
         if not function.is_job:
             inheritance.deadline = deadline  # a call on trial does not end the trace from TRACEPARENT
             vars(span)["get_span_context"] = call.read_context
-        if not function.returns and not caller.is_worker:
+        if not function.returns and not caller.is_unmistakable:
             self._first_calls[id(span)] = call
         call.token = attach(set_span_in_context(span))
         self.open[id(frame)] = call

@@ -9,53 +9,52 @@ The callbacks run within any code, also in Temporal's sandbox, so they import no
 from __future__ import annotations
 
 import atexit
-import os
 import sys
-from collections.abc import Callable
-from functools import cache
-from types import CodeType, ModuleType
+from collections.abc import Collection
+from functools import partial
+from inspect import CO_COROUTINE
+from types import CodeType, FrameType
 from typing import Any
 
+from opentelemetry.sdk.trace import SpanProcessor
+from opentelemetry.trace import SpanKind, get_current_span
+
+from spanhouse_instrumentation.concurrency.threads import has_span, is_open_request
 from spanhouse_instrumentation.errors import suppress_errors, warn_once
 from spanhouse_instrumentation.import_hooks import when_imported
 from spanhouse_instrumentation.jobs.finder.callers import Callers
 from spanhouse_instrumentation.jobs.finder.calls import Calls
+from spanhouse_instrumentation.jobs.finder.failures import is_hidden_failure
+from spanhouse_instrumentation.jobs.finder.frames import package_of, read_way
 from spanhouse_instrumentation.jobs.finder.functions import Function, can_be_job, find_name
-from spanhouse_instrumentation.jobs.finder.libraries import HAS_MONITORING
+from spanhouse_instrumentation.jobs.finder.libraries import AGENT_FRAMEWORKS, RUN_FUNCTIONS
+from spanhouse_instrumentation.lifecycle.caught_errors import remember_error
+from spanhouse_instrumentation.own_providers import providers
 from spanhouse_instrumentation.settings import Settings
+from spanhouse_instrumentation.span_places import is_program_span
 
 _monitoring: Any = getattr(sys, "monitoring", None)
 _FREE_TOOLS = (4, 3)  # the others are meant for debuggers, coverage, profilers and optimizers
-_CALLBACK_DEPTH = 3  # a callback, `suppress_errors` and `_guard`
+_TEST_RUNNERS = {("_pytest", "wrap_session"), ("unittest", "TextTestRunner.run")}
+_SUBMISSIONS = {("concurrent", "ThreadPoolExecutor.submit"), ("anyio", "run_sync")}
+_NOTICED_NAMES = {*RUN_FUNCTIONS, *(name.rpartition(".")[2] for _, name in _TEST_RUNNERS | _SUBMISSIONS)}
 
 
-def _guard(callback: Callable[..., Any]) -> Callable[..., Any]:
-    """Decorate a callback, which can run so near the limit of recursion that not even a warning is possible."""
-    call = suppress_errors(default=None)(callback)
-
-    def guarded(*arguments: Any) -> Any:
-        try:
-            return call(*arguments)
-        except RecursionError:
-            return None
-
-    return guarded
-
-
-class Finder:
-    """One tool of `sys.monitoring`."""
+class Finder(SpanProcessor):
+    """One tool of `sys.monitoring`. As a span processor, it sees the calls with which a worker polls."""
 
     def __init__(self, tool: int, callers: Callers) -> None:
-        self.callers = callers
-        self._tool, self._calls = tool, Calls(callers)
+        self._tool, self._callers, self._calls = tool, callers, Calls(callers)
+        self._is_hidden_failure = partial(is_hidden_failure, callers)
         # Not by their code, which Dask creates anew for each task that it unpickles.
         self._functions: dict[tuple[str, int, str], Function] = {}
         self._task_factories: set[int] = set()
+        self._library_files: set[str] = set()
 
     def start(self) -> None:
         events = _monitoring.events
         _monitoring.use_tool_id(self._tool, "spanhouse")
-        callbacks = {events.PY_START: self._on_start, events.PY_RETURN: self._on_return}
+        callbacks = {events.PY_START: self._on_call, events.PY_RETURN: self._on_return}
         for event, callback in {**callbacks, events.PY_UNWIND: self._on_unwind}.items():
             _monitoring.register_callback(self._tool, event, callback)
             atexit.register(_monitoring.register_callback, self._tool, event, None)
@@ -69,11 +68,56 @@ class Finder:
             self._task_factories.add(id(function.__code__))
             _monitoring.set_local_events(self._tool, function.__code__, _monitoring.events.PY_RETURN)
 
-    @_guard
-    def _on_start(self, code: CodeType, _offset: int) -> Any:
-        frame = sys._getframe(_CALLBACK_DEPTH)
-        if not self.callers.is_own(frame) or not can_be_job(code):
+    def on_start(self, span: Any, parent_context: object = None) -> None:
+        if span.kind is SpanKind.CLIENT and (span.parent is None or span.parent.is_remote):
+            self._notice_call(sys._getframe(1))
+
+    # These three callbacks run for the code of all libraries, so their usual case has to be fast. They can run so near
+    # the limit of recursion that no further call is possible, not even that of `contextlib.suppress`.
+
+    def _on_call(self, code: CodeType, _offset: int) -> Any:
+        if code.co_filename in self._library_files and code.co_name not in _NOTICED_NAMES:
             return _monitoring.DISABLE
+        try:
+            return self._examine(sys._getframe(1))
+        except RecursionError:
+            return None
+
+    def _on_return(self, code: CodeType, _offset: int, result: Any) -> None:
+        try:
+            if id(code) in self._task_factories:
+                self._notice_task(sys._getframe(1), result)
+            elif self._calls.open:
+                self._end(sys._getframe(1), None)
+        except RecursionError:
+            return
+
+    def _on_unwind(self, code: CodeType, _offset: int, error: BaseException) -> None:
+        try:
+            if code.co_filename not in self._library_files or code.co_name in _NOTICED_NAMES:
+                self._end(sys._getframe(1), error)
+        except RecursionError:
+            return
+
+    @suppress_errors(default=None)
+    def _examine(self, frame: FrameType) -> Any:
+        code = frame.f_code
+        if self._callers.is_own(frame):
+            return self._watch(frame) if can_be_job(code) else _monitoring.DISABLE
+        if code.co_filename != "<dynamic-code>":
+            self._library_files.add(code.co_filename)
+        function = package_of(frame), code.co_qualname
+        if function in _SUBMISSIONS:
+            if not has_span():
+                self._callers.notice_submission(frame)
+            return None
+        if function in _TEST_RUNNERS:
+            self._callers.workers.is_test_run = True
+        is_run = function[0] in AGENT_FRAMEWORKS and code.co_name in RUN_FUNCTIONS and can_be_job(code)
+        return self._watch(frame) if is_run else _monitoring.DISABLE
+
+    def _watch(self, frame: FrameType) -> Any:
+        code = frame.f_code
         key = code.co_filename, code.co_firstlineno, code.co_name
         function = self._functions.get(key) or self._functions.setdefault(key, Function())
         if function.count_call():
@@ -86,40 +130,41 @@ class Finder:
         _monitoring.set_local_events(self._tool, code, 0)
         return _monitoring.DISABLE
 
-    @_guard
-    def _on_return(self, code: CodeType, _offset: int, result: Any) -> None:
-        frame = sys._getframe(_CALLBACK_DEPTH)
-        if id(code) not in self._task_factories:
-            self._calls.end(frame, None)
-        elif hasattr(result, "get_coro"):
-            self.callers.notice_task(result, frame)
+    @suppress_errors(default=None)
+    def _end(self, frame: FrameType, error: BaseException | None) -> None:
+        if id(frame) in self._calls.open:
+            self._calls.end(frame, error)
+        elif isinstance(error, Exception) and self._is_called_by_library(frame):
+            span = get_current_span()
+            if is_open_request(span) or (span.is_recording() and not is_program_span(span)):
+                remember_error(span, error, self._is_hidden_failure)
 
-    def _on_unwind(self, _code: CodeType, _offset: int, error: BaseException) -> None:
-        # This event cannot be limited to some functions, so the usual case has to be fast.
-        if self._calls.open and id(frame := sys._getframe(1)) in self._calls.open:
-            _guard(self._calls.end)(frame, error)
+    @suppress_errors(default=None)
+    def _notice_task(self, frame: FrameType, task: Any) -> None:
+        if hasattr(task, "get_coro"):
+            self._callers.notice_task(task, frame)
+
+    @suppress_errors(default=None)
+    def _notice_call(self, frame: FrameType) -> None:
+        self._callers.workers.notice_call(self._callers.read_stack(frame))
+
+    def _is_called_by_library(self, frame: FrameType) -> bool:
+        caller = frame.f_back
+        if caller is None or self._callers.is_own(caller) or not self._callers.is_own(frame):
+            return False
+        # A coroutine that is resumed with an exception has a caller that is suspended, and so makes no call.
+        is_call = frame.f_code.co_flags & CO_COROUTINE or read_way(caller.f_code, caller.f_lasti)
+        return bool(is_call) and can_be_job(frame.f_code)
 
 
-def find_jobs_of_worker(worker: ModuleType) -> None:
-    """Find the jobs of a library that a test covers, unless the option is off."""
-    if HAS_MONITORING and Settings.read(os.environ).find_jobs is not False and (finder := _start_finder()):
-        finder.callers.workers.add(worker.__name__)
-
-
-def find_all_jobs() -> None:
-    if not HAS_MONITORING:
-        warn_once("SPANHOUSE_OTEL_FIND_JOBS is ignored: it needs Python 3.12 or newer")
-    elif finder := _start_finder():
-        finder.callers.finds_all = True
-        when_imported("asyncio", finder.watch_tasks)
-
-
-@cache
-def _start_finder() -> Finder | None:
+def find_jobs(settings: Settings, disabled: Collection[str]) -> None:
+    """Start to watch the program. disabled: the packages whose calls are no jobs."""
     tool = next((tool for tool in _FREE_TOOLS if _monitoring.get_tool(tool) is None), None)
     if tool is None:
         warn_once("jobs are not found, because other tools use all of sys.monitoring")
-        return None
-    finder = Finder(tool, Callers(Settings.read(os.environ).packages))
+        return
+    finder = Finder(tool, Callers(settings.packages, bool(settings.find_jobs), disabled))
+    if providers.tracer is not None:
+        providers.tracer.add_span_processor(finder)
+    when_imported("asyncio", finder.watch_tasks)
     finder.start()
-    return finder

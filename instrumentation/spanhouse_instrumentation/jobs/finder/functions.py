@@ -5,7 +5,9 @@ from __future__ import annotations
 import inspect
 import time
 from dataclasses import dataclass
-from types import CodeType, FrameType, FunctionType
+from types import CodeType, FrameType
+
+from spanhouse_instrumentation.jobs.finder.frames import find_wrapped, module_of
 
 _MAIN_MODULES = ("__main__", "__mp_main__")
 _GENERATORS = inspect.CO_GENERATOR | inspect.CO_ASYNC_GENERATOR
@@ -51,12 +53,9 @@ def is_signal_handler(frame: FrameType) -> bool:
 
 def find_name(frame: FrameType) -> str:
     """Return a name such as `shop.tasks.send_mail`. The wrapper of a decorator has that of its function."""
-    code, module = frame.f_code, str(frame.f_globals.get("__name__"))
+    code, module = frame.f_code, module_of(frame)
     name: str = getattr(code, "co_qualname", code.co_name)
-    if code.co_flags & inspect.CO_VARARGS and code.co_freevars:
-        variables = frame.f_locals
-        functions = [value for value in map(variables.get, code.co_freevars) if type(value) is FunctionType]
-        if len(functions) == 1:
-            module, name = functions[0].__module__, functions[0].__qualname__
+    if wrapped := find_wrapped(frame):
+        module, name = wrapped.__module__, wrapped.__qualname__
     name = name.replace(".<locals>", "")
     return name if module in _MAIN_MODULES else f"{module}.{name}"

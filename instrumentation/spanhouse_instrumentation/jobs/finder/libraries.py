@@ -3,20 +3,15 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Collection
 
-HAS_MONITORING = sys.version_info >= (3, 12)
-
-WORKERS = {
-    "apscheduler": ("apscheduler.executors.base",),
-    "dask": ("dask.local", "distributed.worker"),
-    "huey": ("huey.consumer",),
-    "temporalio": ("temporalio.worker._activity",),
-}
-"""The libraries that a test covers, each with the modules that run its jobs. These are found by default."""
+from spanhouse_instrumentation.libraries import MODULES
+from spanhouse_instrumentation.settings import Settings
 
 INTERMEDIATE_PACKAGES = {*sys.stdlib_module_names, "anyio", "trio", "uvloop"} - {"logging"}
 INTERMEDIATE_PACKAGES |= {"opentelemetry", "spanhouse_installation", "spanhouse_instrumentation", "wrapt"}
-"""These only pass a call on, as `functools` does, or run an event loop."""
+INTERMEDIATE_PACKAGES |= {"backoff", "retry", "retrying", "stamina", "tenacity"}
+"""These only pass a call on, as `functools` does, repeat it, or run an event loop."""
 
 POOLS = (
     *("concurrent.futures.process.", "concurrent.futures.thread.", "multiprocessing.pool.", "sched."),
@@ -27,7 +22,7 @@ POOLS = (
 OTHER_CALLERS = (
     # These start the main function, which would hide the jobs below it.
     *("absl", "argh", "cleo", "click", "cyclopts", "django.core.management", "fire", "hydra"),
-    *("twisted.internet.task", "typer", "_pytest"),
+    *("twisted.internet.task", "typer", "_pytest", "pluggy"),
     # These notify listeners.
     *("apscheduler.schedulers", "blinker", "django.dispatch", "huey.signals", "logging", "sqlalchemy.event"),
     # For validators, an exception is a result.
@@ -35,11 +30,30 @@ OTHER_CALLERS = (
     # Temporal replays workflows, in a sandbox. Only its activities are jobs.
     "temporalio",
 )
-"""Packages and modules whose calls are no jobs."""
+ACTIVITIES = "temporalio.worker._activity"
+"""Packages and modules whose calls are no jobs, and the one module within them whose calls are."""
 
 WEB_SERVERS = {"daphne", "flask", "granian", "gunicorn", "hypercorn", "uvicorn", "waitress", "werkzeug"}
 """Whatever these call outside a span is a hook, the start of an application, or an excluded request."""
 
+_TRACED_QUEUES = {"arq", "celery", "django_tasks", "django_tasks_db", "dramatiq", "faststream", "kombu", "rq"}
+
+TRACED_PACKAGES = {module.partition(".")[0] for module in MODULES.values()} | _TRACED_QUEUES
+"""Their work has spans with the right outcome. What else they call is a hook."""
+
+NO_WORKERS = {*_TRACED_QUEUES, "_pytest", "alembic", "joblib"}
+"""These look like workers, but run hooks, tests, migrations, or the parts of one computation."""
+
+AGENT_FRAMEWORKS = {"agents", "agno", "autogen", "crewai", "langchain", "langchain_core", "langgraph", "llama_index"}
+AGENT_FRAMEWORKS |= {"smolagents"}
+RUN_FUNCTIONS = {"ainvoke", "aquery", "arun", "invoke", "kickoff", "kickoff_async", "query", "run", "run_sync"}
+"""In these packages, the program begins the work: a call of such a function outside any span is a job."""
+
 INSTRUCTIONS_TO_WORKERS = {"Reschedule", "Retry", "RetryTask", "_CompleteAsyncError"}
 INSTRUCTIONS_TO_WORKERS |= {"CancelExecution", "TaskLockedException"}
 """With these exceptions, a job asks to be continued later, or to be skipped."""
+
+
+def finds_jobs(settings: Settings, disabled: Collection[str]) -> bool:
+    is_wanted = "*" not in disabled if settings.find_jobs is None else settings.find_jobs
+    return is_wanted and sys.version_info >= (3, 12)

@@ -25,8 +25,8 @@ def test_jobs_have_the_names_of_their_functions_below_decorators_and_commands(pr
     assert programs.name_parents("shop.report") == [None]
 
 
-def test_unknown_library_needs_the_option_even_beside_a_known_one(programs):
-    programs.run("python", "-c", "import dask, runpy; runpy.run_path('unknown.py')", "jobs")
+def test_library_that_is_no_worker_needs_the_option(programs):
+    programs.run("python", "unknown.py", "jobs")
 
     assert programs.name_parents("step") == [None]
     assert programs.jobs == []
@@ -147,17 +147,20 @@ def test_debugger_works_beside_it(programs):
 
 
 def test_program_runs_if_other_tools_use_all_of_monitoring(programs):
-    program = "import sys; [sys.monitoring.use_tool_id(tool, 'other') for tool in (3, 4)]; import dask; print('done')"
+    (programs.folder / "site-packages/sitecustomize.py").write_text(
+        "import sys; [sys.monitoring.use_tool_id(tool, 'other') for tool in (3, 4)]"
+    )
 
-    process = programs.run("python", "-c", program)
+    process = programs.run("python", "-c", "print('done')")
 
     assert process.stdout == "done\n"
     assert "other tools use all of sys.monitoring" in process.stderr
 
 
-def test_web_server_has_no_jobs_in_its_hooks_or_in_excluded_requests(programs):
+@pytest.mark.parametrize("options", [(), ("--find-jobs",)], ids=["default", "option"])
+def test_web_server_has_no_jobs_in_its_hooks_or_in_excluded_requests(programs, options):
     command = ["gunicorn", "--bind=127.0.0.1:0", "--config=python:website", "website:app"]
-    programs.run("--find-jobs", *command, OTEL_PYTHON_EXCLUDED_URLS="health")
+    programs.run(*options, *command, OTEL_PYTHON_EXCLUDED_URLS="health")
 
     assert programs.count_jobs() == {}
     assert len(programs.name_parents("GET /<name>")) == 1

@@ -1,4 +1,4 @@
-"""The worker libraries whose jobs are found by default."""
+"""Real workers, whose jobs are found by default."""
 
 import subprocess
 
@@ -86,4 +86,4 @@ def test_can_be_turned_off(programs, options, variables):
 
 def test_check_says_that_jobs_begin_traces_or_why_they_are_not_found(programs):
     assert "that of its sender:\n  apscheduler, dask, huey, temporalio\n" in programs.run("--check").stdout
-    assert "disabled by SPANHOUSE_OTEL_FIND_JOBS" in programs.run("--no-find-jobs", "--check").stdout
+    assert "without --no-find-jobs" in programs.run("--no-find-jobs", "--check").stdout

@@ -1,0 +1,83 @@
+"""Workers and other programs that use an unknown library. The argument names a function of this file."""
+
+import asyncio
+import sqlite3
+import sys
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+
+import oven
+import shop
+import tenacity
+
+JOBS = [*[(shop.add, 1, 2)] * 3, (shop.fail, 7), (shop.report, 0)]
+
+
+def thread_worker():
+    oven.in_thread(oven.work, *JOBS)
+
+
+def polling_worker():
+    oven.serve({job[0].__name__: job[0] for job in JOBS}, [(job[0].__name__, *job[1:]) for job in JOBS])
+
+
+def offloading_worker():
+    asyncio.run(oven.offload(*JOBS))
+
+
+def script():
+    sqlite3.connect(":memory:").execute("SELECT 1")
+    oven.work(*JOBS)
+    oven.deliver(shop.report, [0.02])
+    with ThreadPoolExecutor() as executor:
+        executor.submit(shop.report, 0)
+
+    async def main():
+        await asyncio.gather(oven.cached(shop.fetch)(0), asyncio.to_thread(shop.report, 0))
+        await oven.cached(shop.fetch)(0)
+
+    asyncio.run(main())
+
+
+class Tests(unittest.TestCase):
+    def test_workers(self):
+        thread_worker()
+        polling_worker()
+
+
+def hidden_failures():
+    class SoldOutError(oven.RefusedError):
+        pass
+
+    class Retry(Exception):
+        pass
+
+    def throw(error):
+        raise error
+
+    async def time_out():
+        await asyncio.sleep(0)
+        raise TimeoutError
+
+    attempts = iter([KeyError(7)])
+    retry = tenacity.retry(lambda: (error := next(attempts, None)) and throw(error))
+    cases = {
+        "caught": lambda: oven.work((shop.fail, 7), (shop.add, 1, 2), (shop.fail, 7)),
+        "caught as a cause": lambda: oven.work((oven.call_and_wrap, shop.fail, 7)),
+        "caught in a task": lambda: asyncio.run(oven.work_in_turn(time_out)),
+        "caught from a thread": lambda: asyncio.run(oven.offload((shop.fail, 7))),
+        "raised": lambda: oven.call(shop.fail, 7),
+        "raised as a cause": lambda: oven.call_and_wrap(shop.fail, 7),
+        "expected": lambda: oven.work((throw, SoldOutError()), (throw, Retry()), (throw, NotImplementedError())),
+        "retried": retry,
+    }
+    for name, case in cases.items():
+        with suppress(Exception), shop.tracer.start_as_current_span(name):
+            case()
+    with shop.tracer.start_as_current_span("caught by the program"), suppress(KeyError):
+        oven.call(shop.fail, 7)
+
+
+if __name__ == "__main__":
+    globals()[sys.argv[1]]()

@@ -1,0 +1,45 @@
+"""Without an option, the calls of workers are jobs, and those of other libraries are not."""
+
+import pytest
+
+pytestmark = [pytest.mark.slow, pytest.mark.packaging]
+
+
+@pytest.mark.parametrize("worker", ["thread_worker", "polling_worker", "offloading_worker"])
+def test_unknown_worker_has_all_its_jobs(programs, worker):
+    assert programs.run("python", "defaults.py", worker).stderr == ""
+
+    assert programs.count_jobs() == {("shop.add", None): 3, ("shop.fail", "KeyError"): 1, ("shop.report", None): 1}
+
+
+@pytest.mark.parametrize("command", ["defaults.py script", "-m unittest defaults", "-m pytest defaults.py"])
+def test_script_and_test_run_have_no_jobs(programs, command):
+    programs.run("python", *command.split())
+
+    assert programs.jobs == []
+    assert set(programs.name_parents("step")) == {None}
+
+
+def test_exception_that_a_library_catches_is_an_event_unless_it_is_expected(programs):
+    programs.run("python", "defaults.py", "hidden_failures")
+
+    exceptions = {
+        entry.span.name: [
+            pair.value.string_value
+            for event in entry.span.events
+            for pair in event.attributes
+            if pair.key == "exception.type"
+        ]
+        for entry in programs.sink.spans
+    }
+    assert exceptions == {
+        "caught": ["KeyError", "KeyError"],
+        "caught as a cause": ["KeyError"],
+        "caught in a task": ["TimeoutError"],
+        "caught from a thread": ["KeyError"],
+        "raised": ["KeyError"],
+        "raised as a cause": ["oven.RefusedError"],
+        "expected": [],
+        "retried": [],
+        "caught by the program": [],
+    }
