@@ -47,7 +47,7 @@ def correct_django_status() -> None:
 
 
 def correct_falcon_status(upstream: ModuleType) -> None:
-    """Patch OpenTelemetry's middleware, which reports 500 after an exception and 404 before routing, whatever the answer.
+    """Patch OpenTelemetry's middleware, which reports 500 for any exception, and 404 for any answer before routing.
 
     It also records no exception, and ends the span before a streamed body.
     """

@@ -1,5 +1,6 @@
-"""Libraries with tracing of their own."""
+"""Frameworks for agents, and other libraries with tracing of their own."""
 
+from itertools import product
 from pathlib import Path
 
 import pytest
@@ -18,8 +19,7 @@ CONTENT = {
 
 
 @pytest.mark.packaging
-@pytest.mark.parametrize("has_content", [False, True])
-@pytest.mark.parametrize("framework", CONTENT)
+@pytest.mark.parametrize(("framework", "has_content"), [*product(CONTENT, [False, True]), ("smolagents", False)])
 def test_each_run_is_a_trace_with_the_failure_of_its_tool_and_content_only_on_request(framework, has_content, tmp_path):
     programs = create_environment(HERE / "requirements-agents.txt")
     variables = {"OTEL_SERVICE_NAME": "agent", "SPANHOUSE_OTEL_EXIT_TIMEOUT": "1m", "HOME": str(tmp_path)}
@@ -30,7 +30,8 @@ def test_each_run_is_a_trace_with_the_failure_of_its_tool_and_content_only_on_re
 
     assert process.returncode == 0, process.stderr
     assert "spanhouse instrumentation" not in process.stderr
-    first, second = (entry.span.trace_id for entry in sink.spans if not entry.span.parent_span_id)
+    roots = [entry.span for entry in sink.spans if not entry.span.parent_span_id]
+    first, second = (span.trace_id for span in roots if not span.name.startswith("jinja2."))
     assert {entry.span.trace_id for entry in sink.spans if "KeyError" in str(entry.span.events)} == {second} != {first}
     assert any("secret" in str(entry.attributes) for entry in sink.spans) == has_content
 

@@ -16,6 +16,7 @@ import sys
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, field
 from functools import partial
+from inspect import CO_COROUTINE
 from types import CodeType, FrameType, FunctionType, MethodType
 from typing import Any, NamedTuple
 from weakref import WeakKeyDictionary
@@ -23,6 +24,7 @@ from weakref import WeakKeyDictionary
 from spanhouse_instrumentation.concurrency.executors import ThreadJob
 from spanhouse_instrumentation.jobs.finder.frames import (
     Way,
+    find_wrapped,
     is_intermediate,
     is_other_caller,
     is_pool,
@@ -30,7 +32,7 @@ from spanhouse_instrumentation.jobs.finder.frames import (
     package_of,
     read_way,
 )
-from spanhouse_instrumentation.jobs.finder.libraries import INTERMEDIATE_PACKAGES, WEB_SERVERS
+from spanhouse_instrumentation.jobs.finder.libraries import AGENT_FRAMEWORKS, INTERMEDIATE_PACKAGES, WEB_SERVERS
 from spanhouse_instrumentation.jobs.finder.workers import Stack, Workers, has_worker_name
 from spanhouse_instrumentation.source_files import is_own_file
 
@@ -71,10 +73,8 @@ class Callers:
 
     def find(self, frame: FrameType) -> Caller | None:
         """Return the library that has called a function as a job, or None."""
-        if not self.is_own(frame):  # the run of an agent
-            is_wanted = self.finds_all or not self.workers.is_test_run
-            package = package_of(frame)
-            return Caller(package, True, True) if is_wanted and package not in self.disabled else None
+        if not self.is_own(frame):
+            return self._judge_run(frame)
         if self._creators and (task := _find_task(frame)) is not None:
             return self._creators.pop(task, None)
         stack, code = self.read_stack(frame.f_back), frame.f_code
@@ -112,6 +112,15 @@ class Callers:
             frame = frame.f_back
         return Stack(libraries, is_below_program=False)
 
+    def _judge_run(self, frame: FrameType) -> Caller | None:
+        """Return the framework if the program begins the run of an agent, and the framework does not call itself."""
+        package = package_of(frame)
+        if package in self.disabled or (self.workers.is_test_run and not self.finds_all):
+            return None
+        callers = [caller for caller in self.read_stack(frame.f_back).libraries if not find_wrapped(caller)]
+        is_internal = not AGENT_FRAMEWORKS.isdisjoint(map(package_of, callers))
+        return None if is_internal else Caller(package, is_unmistakable=True, is_certain=True)
+
     def _judge_handover(self, frame: FrameType | None, code: CodeType) -> Caller | None:
         while frame is not None and package_of(frame) in INTERMEDIATE_PACKAGES and not self.is_own(frame):
             if module_of(frame) == "asyncio.events":  # a callback of the event loop, or a task of the standard library
@@ -126,7 +135,7 @@ class Callers:
         if is_other_caller(nearest) or not packages.isdisjoint((*WEB_SERVERS, *self.disabled)):
             return None
         is_beside_jobs = way is not Way.STORED_ARGUMENTS and package in self._queues
-        if is_beside_jobs or _HOOK_CALLER.search(nearest.f_code.co_name):
+        if is_beside_jobs or _is_hook(stack):
             return None
         is_unmistakable = way is Way.STORED_ARGUMENTS and has_worker_name(stack)
         if not self.finds_all and not self.workers.is_worker(stack, code, is_unmistakable=is_unmistakable):
@@ -136,6 +145,13 @@ class Callers:
         elif _is_in_web_server(nearest):
             return None
         return Caller(package, is_unmistakable, is_certain=way is not Way.FIXED_ARGUMENTS)
+
+
+def _is_hook(stack: Stack) -> bool:
+    """Judge by the names of the two nearest callers, because a helper such as `maybe_await` can be between."""
+    names = [frame.f_code.co_name for frame in stack.libraries[:2]]
+    is_awaited_at_start = names[0] in ("start", "stop") and stack.libraries[0].f_code.co_flags & CO_COROUTINE
+    return bool(is_awaited_at_start) or any(map(_HOOK_CALLER.search, names))
 
 
 def _is_in_web_server(frame: FrameType | None) -> bool:

@@ -34,6 +34,7 @@ from spanhouse_instrumentation.settings import Settings
 from spanhouse_instrumentation.span_places import is_program_span
 
 _monitoring: Any = getattr(sys, "monitoring", None)
+_NAME = "spanhouse"
 _FREE_TOOLS = (4, 3)  # the others are meant for debuggers, coverage, profilers and optimizers
 _TEST_RUNNERS = {("_pytest", "wrap_session"), ("unittest", "TextTestRunner.run")}
 _SUBMISSIONS = {("concurrent", "ThreadPoolExecutor.submit"), ("anyio", "run_sync")}
@@ -53,7 +54,7 @@ class Finder(SpanProcessor):
 
     def start(self) -> None:
         events = _monitoring.events
-        _monitoring.use_tool_id(self._tool, "spanhouse")
+        _monitoring.use_tool_id(self._tool, _NAME)
         callbacks = {events.PY_START: self._on_call, events.PY_RETURN: self._on_return}
         for event, callback in {**callbacks, events.PY_UNWIND: self._on_unwind}.items():
             _monitoring.register_callback(self._tool, event, callback)
@@ -159,6 +160,8 @@ class Finder(SpanProcessor):
 
 def find_jobs(settings: Settings, disabled: Collection[str]) -> None:
     """Start to watch the program. disabled: the packages whose calls are no jobs."""
+    if _NAME in map(_monitoring.get_tool, _FREE_TOOLS):  # some workers initialize OpenTelemetry again
+        return
     tool = next((tool for tool in _FREE_TOOLS if _monitoring.get_tool(tool) is None), None)
     if tool is None:
         warn_once("jobs are not found, because other tools use all of sys.monitoring")
@@ -166,5 +169,5 @@ def find_jobs(settings: Settings, disabled: Collection[str]) -> None:
     finder = Finder(tool, Callers(settings.packages, bool(settings.find_jobs), disabled))
     if providers.tracer is not None:
         providers.tracer.add_span_processor(finder)
-    when_imported("asyncio", finder.watch_tasks)
     finder.start()
+    when_imported("asyncio", finder.watch_tasks)

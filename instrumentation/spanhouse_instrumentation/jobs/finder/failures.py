@@ -25,7 +25,8 @@ def is_hidden_failure(callers: Callers, error: BaseException) -> bool:
         entry = entry.tb_next
     if not libraries or entry is None or isinstance(error, _ANSWERS):
         return False
-    if is_other_caller(libraries[-1]) or package_of(libraries[-1]) in TRACED_PACKAGES:
+    catcher = libraries[0]
+    if is_other_caller(catcher) or package_of(catcher) in TRACED_PACKAGES:
         return False
     # The packages of one family, such as `langchain` and `langchain_core`, share their exceptions.
     families = {package_of(frame).partition("_")[0] for frame in libraries}

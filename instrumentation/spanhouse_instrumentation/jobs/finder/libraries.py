@@ -47,6 +47,7 @@ NO_WORKERS = {*_TRACED_QUEUES, "_pytest", "alembic", "joblib"}
 AGENT_FRAMEWORKS = {"agents", "agno", "autogen", "crewai", "langchain", "langchain_core", "langgraph", "llama_index"}
 AGENT_FRAMEWORKS |= {"smolagents"}
 RUN_FUNCTIONS = {"ainvoke", "aquery", "arun", "invoke", "kickoff", "kickoff_async", "query", "run", "run_sync"}
+RUN_FUNCTIONS |= {"aprint_response", "initiate_chat", "print_response"}
 """In these packages, the program begins the work: a call of such a function outside any span is a job."""
 
 INSTRUCTIONS_TO_WORKERS = {"Reschedule", "Retry", "RetryTask", "_CompleteAsyncError"}

@@ -5,7 +5,11 @@ from contextlib import suppress
 
 
 def find_order(order: str) -> str:
-    """Return the state of an order."""
+    """Return the state of an order.
+
+    Args:
+        order: its id
+    """
     if order.endswith("2"):
         raise KeyError("no such order")
     return "secret answer"
@@ -38,6 +42,20 @@ def haystack(question):
     pipeline = Pipeline()
     pipeline.add_component("agent", Agent(chat_generator=Model(), tools=[create_tool_from_function(find_order)]))
     pipeline.run({"agent": {"messages": [ChatMessage.from_user(question)]}})
+
+
+def smolagents(question):
+    from smolagents import ChatMessage, Model, ToolCallingAgent, tool
+
+    calls = iter([("find_order", {"order": question}), ("final_answer", {"answer": "secret answer"})])
+
+    class MockModel(Model):
+        def generate(self, *_, **__):
+            name, arguments = next(calls)
+            call = {"id": "1", "type": "function", "function": {"name": name, "arguments": arguments}}
+            return ChatMessage.from_dict({"role": "assistant", "tool_calls": [call]})
+
+    ToolCallingAgent([tool(find_order)], MockModel(), verbosity_level=-1).run(question)
 
 
 for number in (1, 2):

@@ -5,7 +5,9 @@ import pytest
 pytestmark = [pytest.mark.slow, pytest.mark.packaging]
 
 
-@pytest.mark.parametrize("worker", ["thread_worker", "polling_worker", "offloading_worker"])
+@pytest.mark.parametrize(
+    "worker", ["thread_worker", "polling_worker", "offloading_worker", "worker_with_hooks", "reinitialized_worker"]
+)
 def test_unknown_worker_has_all_its_jobs(programs, worker):
     assert programs.run("python", "defaults.py", worker).stderr == ""
 
@@ -35,6 +37,7 @@ def test_exception_that_a_library_catches_is_an_event_unless_it_is_expected(prog
     assert exceptions == {
         "caught": ["KeyError", "KeyError"],
         "caught as a cause": ["KeyError"],
+        "caught beyond a validator": ["KeyError"],
         "caught in a task": ["TimeoutError"],
         "caught from a thread": ["KeyError"],
         "raised": ["KeyError"],

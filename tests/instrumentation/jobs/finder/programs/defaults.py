@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
 import oven
+import pydantic
 import shop
 import tenacity
 
@@ -24,6 +25,20 @@ def polling_worker():
 
 def offloading_worker():
     asyncio.run(oven.offload(*JOBS))
+
+
+def worker_with_hooks():
+    async def disconnect():
+        await shop.fetch(0)
+
+    asyncio.run(oven.Worker(shop.fetch, disconnect).start(*JOBS))
+
+
+def reinitialized_worker():
+    from opentelemetry.instrumentation.auto_instrumentation import initialize
+
+    initialize()
+    thread_worker()
 
 
 def script():
@@ -65,6 +80,7 @@ def hidden_failures():
     cases = {
         "caught": lambda: oven.work((shop.fail, 7), (shop.add, 1, 2), (shop.fail, 7)),
         "caught as a cause": lambda: oven.work((oven.call_and_wrap, shop.fail, 7)),
+        "caught beyond a validator": lambda: oven.work((pydantic.validate_call(shop.fail), 7)),
         "caught in a task": lambda: asyncio.run(oven.work_in_turn(time_out)),
         "caught from a thread": lambda: asyncio.run(oven.offload((shop.fail, 7))),
         "raised": lambda: oven.call(shop.fail, 7),
