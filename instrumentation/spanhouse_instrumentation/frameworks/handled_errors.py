@@ -8,6 +8,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable
 from contextlib import ExitStack
+from functools import cache
 from types import ModuleType
 from typing import Any
 
@@ -70,25 +71,21 @@ def correct_falcon_status(upstream: ModuleType) -> None:
     call_before(upstream, "_TraceMiddleware.process_response", follow_stream)
 
 
-def record_asgi_errors() -> None:
-    """Patch OpenTelemetry, which misses an exception that a handler answers, while that exception is being handled."""
+@cache  # for FastAPI and Starlette
+def correct_asgi_status() -> None:
+    """Patch OpenTelemetry, which sets the error status before FastAPI calls the program's handler for `Exception`.
 
-    def remember(_instance: None, span: Any, status_code: Any, *_: Any, **__: Any) -> None:
-        if span and span.is_recording() and int(status_code) >= _SERVER_ERROR:
-            remember_error(span, sys.exc_info()[1])
-
-    call_before("opentelemetry.instrumentation.asgi", "set_status_code", remember)
-
-
-def correct_fastapi_status() -> None:
-    """Patch OpenTelemetry, which sets the error status before FastAPI calls the program's handler for `Exception`."""
+    It also misses an exception that another handler answers. That answer is sent within the `except` block.
+    """
 
     def reset_status(_instance: None, span: Any, status_code: Any, *_: Any, **__: Any) -> None:
         error = sys.exc_info()[1]
-        if error is None or not span.is_recording() or int(status_code) >= _SERVER_ERROR:
+        if error is None or not span.is_recording():
             return
+        if int(status_code) >= _SERVER_ERROR:
+            remember_error(span, error)
         # A status with another description is the program's own. The API cannot take a status back.
-        if span.status.description == describe_error(error):
+        elif span.status.description == describe_error(error):
             span._status = Status()
 
     call_before("opentelemetry.instrumentation.asgi", "set_status_code", reset_status)

@@ -64,9 +64,8 @@ def adjust(instrumentation: str, upstream: ModuleType) -> None:
             from spanhouse_instrumentation.frameworks.mounts import trace_mounted_applications
 
             trace_mounted_applications(upstream)
-            handled_errors.record_asgi_errors()
+            handled_errors.correct_asgi_status()
             if instrumentation == "fastapi":
-                handled_errors.correct_fastapi_status()
                 classes.restore_class(upstream.fastapi, "FastAPI", upstream.FastAPIInstrumentor())
             else:
                 classes.restore_class(upstream.applications, "Starlette", upstream.StarletteInstrumentor())

@@ -36,8 +36,9 @@ def remember_error(
 
 def record_caught_errors(span: Any, holder: object = None) -> None:
     """Add the failures to a span that is about to end. holder: what was the current span in its place."""
-    if errors := vars(holder or span).pop(_KEY, None):
+    if errors := getattr(holder or span, _KEY, None):
         _record_failures(span, list(errors))
+        errors.clear()
 
 
 @suppress_errors(default=None)

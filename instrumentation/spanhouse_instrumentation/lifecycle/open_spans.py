@@ -9,6 +9,7 @@ import re
 import sys
 import traceback
 from _thread import get_ident
+from collections.abc import Callable
 from functools import wraps
 from types import FrameType
 from typing import Any
@@ -26,6 +27,8 @@ _BLOCKING_REDIS_COMMANDS = r"B[LRZ]M?(POP|MOVE)|XREAD"
 
 # For each span: its thread, and the id of the exception that was being handled at its start.
 _open_spans: WeakKeyDictionary[Any, tuple[int, int]] = WeakKeyDictionary()
+# These are called at the start of a call outside any span, with its stack.
+lone_call_hooks: list[Callable[[], None]] = []
 
 
 class OpenSpanProcessor(SpanProcessor):
@@ -43,6 +46,9 @@ class OpenSpanProcessor(SpanProcessor):
 
     def on_start(self, span: Span, parent_context: object = None) -> None:
         watch(span)
+        if span.kind is SpanKind.CLIENT and (span.parent is None or span.parent.is_remote):
+            for hook in lone_call_hooks:
+                hook()
 
 
 def watch(span: object) -> None:

@@ -14,7 +14,6 @@ from __future__ import annotations
 import re
 import sys
 from collections.abc import Collection, Iterable, Iterator
-from dataclasses import dataclass, field
 from functools import partial
 from inspect import CO_COROUTINE
 from types import CodeType, FrameType, FunctionType, MethodType
@@ -39,7 +38,7 @@ from spanhouse_instrumentation.source_files import is_own_file
 _EVENT_LOOP = {"asyncio.base_events", "asyncio.events", "asyncio.runners"}
 # The frames beyond these are those of other tasks, or of the parent process.
 _BEGINNINGS = {*_EVENT_LOOP, "multiprocessing.process"}
-_HOOK_CALLER = re.compile(r"(?:^|_)(?:pre|post|before|after|hooks?|initialize|startup|shutdown|setup|teardown)(?:_|$)")
+_HOOK_CALLER = r"(?:^|_)(?:pre|post|before|after|hooks?|initialize|startup|shutdown|setup|teardown)(?:_|$)"
 
 
 class Caller(NamedTuple):
@@ -53,17 +52,15 @@ class Caller(NamedTuple):
     is_certain: bool
 
 
-@dataclass(slots=True)
 class Callers:
     """finds_all: whether each library counts as a worker. disabled: the packages that do not."""
 
-    own_packages: tuple[str, ...]
-    finds_all: bool
-    disabled: Collection[str]
-    workers: Workers = field(default_factory=Workers)
-    _creators: WeakKeyDictionary[Any, Caller] = field(default_factory=WeakKeyDictionary)  # by task
-    _submitters: WeakKeyDictionary[CodeType, Caller | None] = field(default_factory=WeakKeyDictionary)
-    _queues: set[str] = field(default_factory=set)  # the packages that have run an unmistakable job
+    def __init__(self, own_packages: tuple[str, ...], disabled: Collection[str], *, finds_all: bool) -> None:
+        self.own_packages, self.disabled, self.finds_all = own_packages, disabled, finds_all
+        self.workers = Workers()
+        self._creators: WeakKeyDictionary[Any, Caller] = WeakKeyDictionary()  # by task
+        self._submitters: WeakKeyDictionary[CodeType, Caller | None] = WeakKeyDictionary()
+        self._queues: set[str] = set()  # the packages that have run an unmistakable job
 
     def is_own(self, frame: FrameType) -> bool:
         filename = frame.f_code.co_filename
@@ -151,7 +148,7 @@ def _is_hook(stack: Stack) -> bool:
     """Judge by the names of the two nearest callers, because a helper such as `maybe_await` can be between."""
     names = [frame.f_code.co_name for frame in stack.libraries[:2]]
     is_awaited_at_start = names[0] in ("start", "stop") and stack.libraries[0].f_code.co_flags & CO_COROUTINE
-    return bool(is_awaited_at_start) or any(map(_HOOK_CALLER.search, names))
+    return bool(is_awaited_at_start) or any(re.search(_HOOK_CALLER, name) for name in names)
 
 
 def _is_in_web_server(frame: FrameType | None) -> bool:

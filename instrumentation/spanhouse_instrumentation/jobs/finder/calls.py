@@ -11,8 +11,9 @@ from __future__ import annotations
 
 import time
 from dataclasses import dataclass
+from functools import cached_property
 from types import FrameType
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from opentelemetry.context import attach, detach
 from opentelemetry.trace import INVALID_SPAN_CONTEXT, SpanContext, SpanKind, get_current_span, set_span_in_context
@@ -22,10 +23,12 @@ from spanhouse_instrumentation.concurrency.threads import is_open_request
 from spanhouse_instrumentation.jobs.finder.callers import Caller, Callers
 from spanhouse_instrumentation.jobs.finder.functions import Function, find_name, is_signal_handler
 from spanhouse_instrumentation.jobs.finder.libraries import INSTRUCTIONS_TO_WORKERS
-from spanhouse_instrumentation.jobs.finder.rate_limit import RateLimit
 from spanhouse_instrumentation.lifecycle.open_spans import abort_open_spans, forget, is_failure, record_error
 from spanhouse_instrumentation.own_providers import get_tracer
 from spanhouse_instrumentation.sampling.open_span import set_threshold
+
+if TYPE_CHECKING:
+    from spanhouse_instrumentation.jobs.finder.rate_limit import RateLimit
 
 _WORK_NS = 10_000_000
 _TIMED_TRIALS = 10
@@ -63,8 +66,13 @@ class Calls:
         self.open: dict[int, _Call] = {}
         self._callers = callers
         self._first_calls: dict[int, _Call] = {}  # by the id of their span
-        self._limit = RateLimit()
         self._tracer = get_tracer("spanhouse_instrumentation.jobs.finder")
+
+    @cached_property
+    def _limit(self) -> RateLimit:
+        from spanhouse_instrumentation.jobs.finder.rate_limit import RateLimit  # slow, and most programs have no jobs
+
+        return RateLimit()
 
     def begin(self, function: Function, frame: FrameType) -> bool:
         """Start a span if a call may be a job, and return whether it is."""

@@ -3,7 +3,7 @@
 Python reports the first call of each function. For those of libraries, and for the program's once they are called
 often, the answer `DISABLE` removes the event, so they run at full speed. Returns are reported only for possible jobs.
 
-The callbacks run within any code, also in Temporal's sandbox, so they import nothing and raise nothing.
+The callbacks run within any code, also in Temporal's sandbox, so they raise nothing, and only a job imports.
 """
 
 from __future__ import annotations
@@ -16,8 +16,7 @@ from inspect import CO_COROUTINE
 from types import CodeType, FrameType
 from typing import Any
 
-from opentelemetry.sdk.trace import SpanProcessor
-from opentelemetry.trace import SpanKind, get_current_span
+from opentelemetry.trace import get_current_span
 
 from spanhouse_instrumentation.concurrency.threads import has_span, is_open_request
 from spanhouse_instrumentation.errors import suppress_errors, warn_once
@@ -29,7 +28,7 @@ from spanhouse_instrumentation.jobs.finder.frames import package_of, read_way
 from spanhouse_instrumentation.jobs.finder.functions import Function, can_be_job, find_name
 from spanhouse_instrumentation.jobs.finder.libraries import AGENT_FRAMEWORKS, RUN_FUNCTIONS
 from spanhouse_instrumentation.lifecycle.caught_errors import remember_error
-from spanhouse_instrumentation.own_providers import providers
+from spanhouse_instrumentation.lifecycle.open_spans import lone_call_hooks
 from spanhouse_instrumentation.settings import Settings
 from spanhouse_instrumentation.span_places import is_program_span
 
@@ -41,13 +40,12 @@ _SUBMISSIONS = {("concurrent", "ThreadPoolExecutor.submit"), ("anyio", "run_sync
 _NOTICED_NAMES = {*RUN_FUNCTIONS, *(name.rpartition(".")[2] for _, name in _TEST_RUNNERS | _SUBMISSIONS)}
 
 
-class Finder(SpanProcessor):
-    """One tool of `sys.monitoring`. As a span processor, it sees the calls with which a worker polls."""
+class Finder:
+    """One tool of `sys.monitoring`."""
 
     def __init__(self, tool: int, callers: Callers) -> None:
         self._tool, self._callers, self._calls = tool, callers, Calls(callers)
         self._is_hidden_failure = partial(is_hidden_failure, callers)
-        # Not by their code, which Dask creates anew for each task that it unpickles.
         self._functions: dict[tuple[str, int, str], Function] = {}
         self._task_factories: set[int] = set()
         self._library_files: set[str] = set()
@@ -68,10 +66,6 @@ class Finder(SpanProcessor):
         for function in (*functions, asyncio.BaseEventLoop.create_task):
             self._task_factories.add(id(function.__code__))
             _monitoring.set_local_events(self._tool, function.__code__, _monitoring.events.PY_RETURN)
-
-    def on_start(self, span: Any, parent_context: object = None) -> None:
-        if span.kind is SpanKind.CLIENT and (span.parent is None or span.parent.is_remote):
-            self._notice_call(sys._getframe(1))
 
     # These three callbacks run for the code of all libraries, so their usual case has to be fast. They can run so near
     # the limit of recursion that no further call is possible, not even that of `contextlib.suppress`.
@@ -103,24 +97,12 @@ class Finder(SpanProcessor):
     @suppress_errors(default=None)
     def _examine(self, frame: FrameType) -> Any:
         code = frame.f_code
-        if self._callers.is_own(frame):
-            return self._watch(frame) if can_be_job(code) else _monitoring.DISABLE
-        if code.co_filename != "<dynamic-code>":
-            self._library_files.add(code.co_filename)
-        function = package_of(frame), code.co_qualname
-        if function in _SUBMISSIONS:
-            if not has_span():
-                self._callers.notice_submission(frame)
-            return None
-        if function in _TEST_RUNNERS:
-            self._callers.workers.is_test_run = True
-        is_run = function[0] in AGENT_FRAMEWORKS and code.co_name in RUN_FUNCTIONS and can_be_job(code)
-        return self._watch(frame) if is_run else _monitoring.DISABLE
-
-    def _watch(self, frame: FrameType) -> Any:
-        code = frame.f_code
+        # Not by the code itself, which Dask creates anew for each task that it unpickles.
         key = code.co_filename, code.co_firstlineno, code.co_name
-        function = self._functions.get(key) or self._functions.setdefault(key, Function())
+        if (function := self._functions.get(key)) is None:
+            if not self._is_candidate(frame):
+                return self._notice(frame)
+            function = self._functions.setdefault(key, Function())
         if function.count_call():
             if self._calls.begin(function, frame):
                 _monitoring.set_local_events(self._tool, code, _monitoring.events.PY_RETURN)
@@ -130,6 +112,25 @@ class Finder(SpanProcessor):
         self._calls.give_up(function)
         _monitoring.set_local_events(self._tool, code, 0)
         return _monitoring.DISABLE
+
+    def _is_candidate(self, frame: FrameType) -> bool:
+        code = frame.f_code
+        if self._callers.is_own(frame):
+            return can_be_job(code)
+        if code.co_filename != "<dynamic-code>":
+            self._library_files.add(code.co_filename)
+        return code.co_name in RUN_FUNCTIONS and package_of(frame) in AGENT_FRAMEWORKS and can_be_job(code)
+
+    def _notice(self, frame: FrameType) -> Any:
+        """Learn from the call of a function that is no job; return `DISABLE` unless its next call matters too."""
+        name = package_of(frame), frame.f_code.co_qualname
+        if name in _TEST_RUNNERS:
+            self._callers.workers.is_test_run = True
+        if name not in _SUBMISSIONS:
+            return _monitoring.DISABLE
+        if not has_span():
+            self._callers.notice_submission(frame)
+        return None
 
     @suppress_errors(default=None)
     def _end(self, frame: FrameType, error: BaseException | None) -> None:
@@ -146,8 +147,8 @@ class Finder(SpanProcessor):
             self._callers.notice_task(task, frame)
 
     @suppress_errors(default=None)
-    def _notice_call(self, frame: FrameType) -> None:
-        self._callers.workers.notice_call(self._callers.read_stack(frame))
+    def notice_call(self) -> None:
+        self._callers.workers.notice_call(self._callers.read_stack(sys._getframe(1)))
 
     def _is_called_by_library(self, frame: FrameType) -> bool:
         caller = frame.f_back
@@ -166,8 +167,7 @@ def find_jobs(settings: Settings, disabled: Collection[str]) -> None:
     if tool is None:
         warn_once("jobs are not found, because other tools use all of sys.monitoring")
         return
-    finder = Finder(tool, Callers(settings.packages, bool(settings.find_jobs), disabled))
-    if providers.tracer is not None:
-        providers.tracer.add_span_processor(finder)
+    finder = Finder(tool, Callers(settings.packages, disabled, finds_all=bool(settings.find_jobs)))
+    lone_call_hooks.append(finder.notice_call)
     finder.start()
     when_imported("asyncio", finder.watch_tasks)

@@ -14,14 +14,13 @@ names say so, as in `Consumer.start`.
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass, field
 from types import CodeType, FrameType
 from typing import NamedTuple
 
 from spanhouse_instrumentation.jobs.finder.frames import find_wrapped, is_pool, name_of, package_of
 from spanhouse_instrumentation.jobs.finder.libraries import NO_WORKERS, TRACED_PACKAGES
 
-_WORKER_NAME = re.compile(r"worker|consum|schedul|job|task|forever", re.IGNORECASE)
+_WORKER_NAME = r"(?i)worker|consum|schedul|job|task|forever"
 
 
 class Stack(NamedTuple):
@@ -34,12 +33,12 @@ class Stack(NamedTuple):
     is_below_program: bool
 
 
-@dataclass(slots=True)
 class Workers:
     """is_test_run: whether the process runs tests, in which only unmistakable workers count."""
 
-    is_test_run: bool = False
-    _polling_functions: set[CodeType] = field(default_factory=set)
+    def __init__(self) -> None:
+        self.is_test_run = False
+        self._polling_functions: set[CodeType] = set()
 
     def notice_call(self, stack: Stack) -> None:
         """Remember the function of a library that has called a database or another service outside any span."""
@@ -62,4 +61,4 @@ class Workers:
 
 
 def has_worker_name(stack: Stack) -> bool:
-    return any(_WORKER_NAME.search(name_of(frame)) for frame in stack.libraries if not is_pool(frame))
+    return any(re.search(_WORKER_NAME, name_of(frame)) for frame in stack.libraries if not is_pool(frame))
