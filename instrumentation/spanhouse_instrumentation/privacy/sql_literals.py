@@ -34,30 +34,29 @@ _COMPARISON_LENGTH = 32
 _DOCUMENT = re.compile(r"""[\w.]*\s*[\[{]+\s*["']""")
 _STRING_IN_COMMENT = re.compile(r"(?<!\w)'[^']*'")
 
+# The next patterns are compiled at their first use, which takes milliseconds and which most programs never reach.
 _BEGINNING = (
     r"(?:SELECT\s(?:(?!SELECT\s)[^\n])*?\bFROM\s"
     r"|(?:INSERT|REPLACE|MERGE)\s+(?:\w+\s+){0,2}INTO\s|UPDATE\s+\S+\s+SET\s"
     r"|DELETE\s+FROM\s|(?:CREATE|ALTER)\s+(?:TABLE|USER|ROLE)\s)"
 )
 # As in a line of source code. Beyond quotes, only capitals tell SQL from prose such as "cannot delete from cart 7".
-_QUOTED_STATEMENT = re.compile(
-    rf"""(?P<quote>"{{3}}|'{{3}}|["'])(?=\s*(?:(?i:{_BEGINNING})|(?:SELECT|WHERE|VALUES|SET|AND)\s))"""
-    r"""(?P<statement>(?:\\.|(?!(?P=quote)|\n  File ")[^\\])*)""",
-    re.DOTALL,
+_QUOTED_STATEMENT = (
+    rf"""(?s)(?P<quote>"{{3}}|'{{3}}|["'])(?=\s*(?:(?i:{_BEGINNING})|(?:SELECT|WHERE|VALUES|SET|AND)\s))"""
+    r"""(?P<statement>(?:\\.|(?!(?P=quote)|\n  File ")[^\\])*)"""
 )
-_BARE_STATEMENT = re.compile(rf"""(?<![\w"']){_BEGINNING}[^\n]*""")
-_VALUE_IN_PROSE = re.compile(rf"(?<!\w)'(?:\\.|''|[^'\\])*'|(?:(?<=[=<>(,])|(?<=[=<>,] )){_NUMBER}")
+_BARE_STATEMENT = rf"""(?<![\w"']){_BEGINNING}[^\n]*"""
+_VALUE_IN_PROSE = rf"(?<!\w)'(?:\\.|''|[^'\\])*'|(?:(?<=[=<>(,])|(?<=[=<>,] )){_NUMBER}"
 # How SQLAlchemy and PostgreSQL show the statement. A line that begins with dots may begin within a string.
-_SHOWN_STATEMENT = re.compile(r"(?<=\[SQL: )(?s:.*?)(?=\](?:\n|\Z)|\Z)|(?P<line>LINE \d+: )(?P<dots>\.\.\.)?.*")
+_SHOWN_STATEMENT = r"(?<=\[SQL: )(?s:.*?)(?=\](?:\n|\Z)|\Z)|(?P<line>LINE \d+: )(?P<dots>\.\.\.)?.*"
 # The values in the messages of SQLAlchemy, PostgreSQL, asyncpg, MySQL, SQLite and SQL Server.
-_REPORTED_VALUE = re.compile(
-    r"(?P<before>\[parameters: (?=[(\[{])|Key \(.{1,200}?\)=\(|Failing row contains \(|duplicate key value is \("
+_REPORTED_VALUE = (
+    r"(?m)(?P<before>\[parameters: (?=[(\[{])|Key \(.{1,200}?\)=\(|Failing row contains \(|duplicate key value is \("
     r"|for query argument \$\d+: |invalid input (?:syntax|value) for [^:\n]{1,100}: |value out of range: "
     r"|Duplicate entry |[Ii]ncorrect \w+ value: |unrecognized token: |syntax to use near "
     r"""|near (?="(?:\\?'|\d))|\bvalue (?="[^"\n]{0,200}" is out of range))"""
     r"(?:(?<=syntax to use near )(?s:.*?)(?= at line \d|\Z)|(?<=\().*?(?=\)(?: already| is | conflicts|\.?$)|$)"
-    r"|.*?(?= for (?:key|column) | is out of range|: syntax error|(?<=[)\]}])\]$|$))",
-    re.MULTILINE,
+    r"|.*?(?= for (?:key|column) | is out of range|: syntax error|(?<=[)\]}])\]$|$))"
 )
 # Each text that these patterns change matches this in lower case, and most others do not.
 _MARKER = re.compile(
@@ -94,10 +93,10 @@ def mask_quoted_sql(text: str) -> str:
     """Replace the literals of the statements in a message or stack trace, and the values that databases report."""
     if " " not in text or not _MARKER.search(text.lower()):
         return text
-    text = _REPORTED_VALUE.sub(r"\g<before>?", text)
-    text = _SHOWN_STATEMENT.sub(_mask_shown_statement, text)
-    text = _QUOTED_STATEMENT.sub(_mask_quoted_statement, text)
-    return _BARE_STATEMENT.sub(lambda statement: _VALUE_IN_PROSE.sub("?", statement[0]), text)
+    text = re.sub(_REPORTED_VALUE, r"\g<before>?", text)
+    text = re.sub(_SHOWN_STATEMENT, _mask_shown_statement, text)
+    text = re.sub(_QUOTED_STATEMENT, _mask_quoted_statement, text)
+    return re.sub(_BARE_STATEMENT, lambda statement: re.sub(_VALUE_IN_PROSE, "?", statement[0]), text)
 
 
 @cache
