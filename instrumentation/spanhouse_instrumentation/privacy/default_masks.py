@@ -15,14 +15,14 @@ STATEMENT_KEYS = ("db.query.text", "db.statement")
 # A word of at least 16 characters is taken for random if it has a digit or a capital, unlike `confirmation-sent`.
 _RANDOM = r"(?=[\w.:~%=-]{0,200}[0-9A-Z])[\w.:~%=-]{16,}"
 # The webhooks of Slack, Discord and others, links to reset a password, the bots of Telegram, and tokens as users.
-_SECRET_IN_URL = re.compile(
-    r"(/(?:services/T[A-Z0-9]+/B[A-Z0-9]+"
+# This pattern and the next are compiled at their first use, which most programs never reach.
+_SECRET_IN_URL = (
+    r"(?a)(/(?:services/T[A-Z0-9]+/B[A-Z0-9]+"
     r"|(?i:(?:[a-z]{1,20}[_-])?(?:(?:web)?hooks?|token|secret|api[_-]?key|password|reset|confirm|verify|activate|invite"
     r"|magic|unsubscribe)(?:[_-][a-z]{1,20})?)(?:/(?:\d{1,20}|[\w-]{1,15})){0,2})/"
-    rf"|/bot(?=\d+(?::|%3A))|://(?=[\w.~%-]{{20,200}}@)){_RANDOM}",
-    re.ASCII,
+    rf"|/bot(?=\d+(?::|%3A))|://(?=[\w.~%-]{{20,200}}@)){_RANDOM}"
 )
-_USER_AND_PASSWORD = re.compile(
+_USER_AND_PASSWORD = (
     r'(?<=://)(?:[^/\s:"?#]{0,256}:(?!\d+[?#])[^/\s"]{1,256}|[^/\s:"?#@]{0,256}:(?!\d*[/?#])[^\s"@]{1,256})@'  # no port
 )
 # Each text with a credential matches this in lower case, and most others do not.
@@ -50,5 +50,5 @@ def _mask_credentials(text: str) -> str:
 def _redact_urls(text: str) -> str:
     """Write REDACTED in URLs, as OpenTelemetry's conventions ask."""
     text = replace_tokens(text, UNPAIRED_SECRETS, lambda _: False)  # these can have spaces, unlike parameters
-    text = _SECRET_IN_URL.sub(r"\1REDACTED", mask_query_secrets(text))
-    return _USER_AND_PASSWORD.sub("REDACTED:REDACTED@", text)
+    text = re.sub(_SECRET_IN_URL, r"\1REDACTED", mask_query_secrets(text))
+    return re.sub(_USER_AND_PASSWORD, "REDACTED:REDACTED@", text)

@@ -62,8 +62,9 @@ def test_handler_is_a_job_once_it_has_done_work(programs):
 def test_small_callbacks_are_no_jobs(programs):
     run(programs, "callbacks")
 
-    # On a busy machine, any call can take long enough to look like work.
-    assert [job for job in programs.jobs if job.span.end_time_unix_nano - job.span.start_time_unix_nano < 1e7] == []
+    # On a busy machine, any call can take long enough to look like work. The later ones are then jobs too.
+    first_jobs = {job.span.name: job.span for job in reversed(programs.jobs)}.values()
+    assert [job for job in first_jobs if job.end_time_unix_nano - job.start_time_unix_nano < 1e7] == []
     assert programs.name_parents("step") == [None] * 3
 
 
