@@ -22,7 +22,7 @@ _SECRET_IN_URL = (
     r"|magic|unsubscribe)(?:[_-][a-z]{1,20})?)(?:/(?:\d{1,20}|[\w-]{1,15})){0,2})/"
     rf"|/bot(?=\d+(?::|%3A))|://(?=[\w.~%-]{{20,200}}@)){_RANDOM}"
 )
-_USER_AND_PASSWORD = (
+_USERINFO = (
     r'(?<=://)(?:[^/\s:"?#]{0,256}:(?!\d+[?#])[^/\s"]{1,256}|[^/\s:"?#@]{0,256}:(?!\d*[/?#])[^\s"@]{1,256})@'  # no port
 )
 # Each text with a credential matches this in lower case, and most others do not.
@@ -51,4 +51,4 @@ def _redact_urls(text: str) -> str:
     """Write REDACTED in URLs, as OpenTelemetry's conventions ask."""
     text = replace_tokens(text, UNPAIRED_SECRETS, lambda _: False)  # these can have spaces, unlike parameters
     text = re.sub(_SECRET_IN_URL, r"\1REDACTED", mask_query_secrets(text))
-    return re.sub(_USER_AND_PASSWORD, "REDACTED:REDACTED@", text)
+    return re.sub(_USERINFO, "REDACTED:REDACTED@", text)

@@ -139,7 +139,9 @@ def _has_measurements(provider: MeterProvider) -> bool:
 
 
 def _list_observed_sums(provider: MeterProvider) -> set[str]:
-    observed = [instrument for instrument in _list_instruments(provider) if isinstance(instrument, Asynchronous)]
+    observed: list[Any] = [
+        instrument for instrument in _list_instruments(provider) if isinstance(instrument, Asynchronous)
+    ]
     return {instrument.name for instrument in observed if not isinstance(instrument, ObservableGauge)}
 
 

@@ -100,7 +100,7 @@ class Callers:
                 self._submitters[code] = self._judge_handover(frame, code)
 
     def read_stack(self, frame: FrameType | None) -> Stack:
-        libraries = []
+        libraries: list[FrameType] = []
         while frame is not None and module_of(frame) not in _BEGINNINGS:
             if self.is_own(frame):
                 return Stack(libraries, is_below_program=True)
