@@ -45,6 +45,8 @@ class SpanFileProcessor(SpanProcessor):
         self._pending = deque()
 
     def on_end(self, span: ReadableSpan) -> None:
+        if not span.context.is_valid:  # a call that has turned out to be no job
+            return
         self._pending.append(span)
         # Fixtures make many calls without a parent, and each line repeats the resource.
         ends_request = (span.parent is None or span.parent.is_remote) and span.kind is not SpanKind.CLIENT

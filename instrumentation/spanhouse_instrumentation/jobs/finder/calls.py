@@ -23,9 +23,9 @@ from spanhouse_instrumentation.concurrency.threads import is_open_request
 from spanhouse_instrumentation.jobs.finder.callers import Caller, Callers
 from spanhouse_instrumentation.jobs.finder.functions import Function, find_name, is_signal_handler
 from spanhouse_instrumentation.jobs.finder.libraries import INSTRUCTIONS_TO_WORKERS
+from spanhouse_instrumentation.jobs.finder.thread_usage import ThreadUsage
 from spanhouse_instrumentation.lifecycle.open_spans import abort_open_spans, forget, is_failure, record_error
 from spanhouse_instrumentation.own_providers import get_tracer
-from spanhouse_instrumentation.sampling.open_span import set_threshold
 
 if TYPE_CHECKING:
     from spanhouse_instrumentation.jobs.finder.rate_limit import RateLimit
@@ -39,7 +39,7 @@ _MAIN_NS = 10_000_000_000
 
 @dataclass(slots=True)
 class _Call:
-    """hidden_context: that of the span while it is no parent."""
+    """hidden_context: that of the span while it is no parent. usage: at the start of a timed trial."""
 
     function: Function
     caller: Caller
@@ -48,6 +48,7 @@ class _Call:
     is_limited: bool
     token: Any = None
     hidden_context: SpanContext | None = None
+    usage: ThreadUsage | None = None
 
     def read_context(self) -> SpanContext:
         """Stands in for the span's `get_span_context`, which its children and log records call."""
@@ -103,13 +104,12 @@ class Calls:
         has_failed = is_failure(error, span) and type(error).__name__ not in INSTRUCTIONS_TO_WORKERS
         # A library that defines an exception expects it, as it expects the result of a validator.
         is_surprise = has_failed and type(error).__module__.partition(".")[0] != call.caller.package
-        is_slow = duration >= _WORK_NS and function.returns < _TIMED_TRIALS
+        is_slow = call.usage is not None and call.usage.correct(duration) >= _WORK_NS
         function.is_job = function.is_job or is_surprise or is_slow
         function.returns += 1
         if is_stopped_main or not function.is_job:
-            set_threshold(span, None)
+            span._context = INVALID_SPAN_CONTEXT  # it is not exported, and its tasks and threads begin their own traces
             span.end()
-            span._context = INVALID_SPAN_CONTEXT  # the tasks and threads that it has started begin their own traces
             return
         inheritance.deadline = 0.0
         if error is not None and has_failed:
@@ -138,10 +138,12 @@ class Calls:
         if not span.get_span_context().is_valid:  # tracing is off
             return False
         function.is_job = function.is_job or caller.is_certain
-        call = _Call(function, caller, span, time.perf_counter_ns(), self._limit.begin(span))
+        is_limited = self._limit.begin(span)
+        call = _Call(function, caller, span, time.perf_counter_ns(), is_limited)
         if not function.is_job:
             inheritance.deadline = deadline  # a call on trial does not end the trace from TRACEPARENT
             vars(span)["get_span_context"] = call.read_context
+            call.usage = ThreadUsage.read() if function.returns < _TIMED_TRIALS else None
         if not function.returns and not caller.is_unmistakable:
             self._first_calls[id(span)] = call
         call.token = attach(set_span_in_context(span))

@@ -59,6 +59,12 @@ def test_handler_is_a_job_once_it_has_done_work(programs):
     assert programs.count_jobs() == {("handlers.store", None): 3, ("shop.fail", "KeyError"): 1}
 
 
+def test_file_of_spans_has_no_call_that_was_no_job(programs):
+    programs.run("--find-jobs", "--spans-file=spans.otlp", "python", "unknown.py", "callbacks")
+
+    assert (programs.folder / "spans.otlp").read_text().count('"code.function.name"') == len(programs.jobs)
+
+
 def test_small_callbacks_are_no_jobs(programs):
     run(programs, "callbacks")
 
