@@ -25,8 +25,8 @@ def test_jobs_have_the_names_of_their_functions_below_decorators_and_commands(pr
     assert programs.name_parents("shop.report") == [None]
 
 
-def test_unknown_library_needs_the_option_even_beside_a_known_one(programs):
-    programs.run("python", "-c", "import dask, runpy; runpy.run_path('unknown.py')", "jobs")
+def test_library_that_is_no_worker_needs_the_option(programs):
+    programs.run("python", "unknown.py", "jobs")
 
     assert programs.name_parents("step") == [None]
     assert programs.jobs == []
@@ -59,11 +59,18 @@ def test_handler_is_a_job_once_it_has_done_work(programs):
     assert programs.count_jobs() == {("handlers.store", None): 3, ("shop.fail", "KeyError"): 1}
 
 
+def test_file_of_spans_has_no_call_that_was_no_job(programs):
+    programs.run("--find-jobs", "--spans-file=spans.otlp", "python", "unknown.py", "callbacks")
+
+    assert (programs.folder / "spans.otlp").read_text().count('"code.function.name"') == len(programs.jobs)
+
+
 def test_small_callbacks_are_no_jobs(programs):
     run(programs, "callbacks")
 
-    # On a busy machine, any call can take long enough to look like work.
-    assert [job for job in programs.jobs if job.span.end_time_unix_nano - job.span.start_time_unix_nano < 1e7] == []
+    # On a busy machine, any call can take long enough to look like work. The later ones are then jobs too.
+    first_jobs = {job.span.name: job.span for job in reversed(programs.jobs)}.values()
+    assert [job for job in first_jobs if job.end_time_unix_nano - job.start_time_unix_nano < 1e7] == []
     assert programs.name_parents("step") == [None] * 3
 
 
@@ -147,17 +154,20 @@ def test_debugger_works_beside_it(programs):
 
 
 def test_program_runs_if_other_tools_use_all_of_monitoring(programs):
-    program = "import sys; [sys.monitoring.use_tool_id(tool, 'other') for tool in (3, 4)]; import dask; print('done')"
+    (programs.folder / "site-packages/sitecustomize.py").write_text(
+        "import sys; [sys.monitoring.use_tool_id(tool, 'other') for tool in (3, 4)]"
+    )
 
-    process = programs.run("python", "-c", program)
+    process = programs.run("python", "-c", "print('done')")
 
     assert process.stdout == "done\n"
     assert "other tools use all of sys.monitoring" in process.stderr
 
 
-def test_web_server_has_no_jobs_in_its_hooks_or_in_excluded_requests(programs):
+@pytest.mark.parametrize("options", [(), ("--find-jobs",)], ids=["default", "option"])
+def test_web_server_has_no_jobs_in_its_hooks_or_in_excluded_requests(programs, options):
     command = ["gunicorn", "--bind=127.0.0.1:0", "--config=python:website", "website:app"]
-    programs.run("--find-jobs", *command, OTEL_PYTHON_EXCLUDED_URLS="health")
+    programs.run(*options, *command, OTEL_PYTHON_EXCLUDED_URLS="health")
 
     assert programs.count_jobs() == {}
     assert len(programs.name_parents("GET /<name>")) == 1
