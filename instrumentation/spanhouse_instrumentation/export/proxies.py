@@ -1,4 +1,4 @@
-"""The rule for which requests bypass a proxy. `spanhouse_client` links to this, so use only the standard library."""
+"""The rule for which requests bypass a proxy. `spanhouse_client` has a copy, so use only the standard library."""
 
 from contextlib import suppress
 from ipaddress import ip_address, ip_network
