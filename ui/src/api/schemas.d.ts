@@ -227,8 +227,8 @@ export type AnalysisAnswer = {
 
 export type AnalysisMeasure = {
     name: string;
-    unit: "ns" | "/s" | "ratio" | "";
-    /** Whether spans were sampled, or an exact value needed too much data. */
+    unit: "ns" | "/s" | "ratio" | "By" | "";
+    /** True for bytes, if spans were sampled, or if an exact value needed too much data. */
     is_estimate: boolean;
 };
 
@@ -2075,6 +2075,10 @@ export type ImportAnswer = {
 export type ImportPreview = {
     /** What would be left out or changed. */
     notes: string[];
+    /** Syntax errors in queries, which do not prevent an import. Those of Grafana's files are in `notes`. */
+    errors: string[];
+    /** What would be stored. */
+    dashboard: Dashboard;
 };
 
 export type ImportantTrace = {
@@ -3384,6 +3388,35 @@ export type OutgoingCall = {
     kind: "unspecified" | "internal" | "server" | "client" | "producer" | "consumer";
     /** Services, databases, queues and hosts, the most frequent first. */
     targets: string[];
+};
+
+export type OutlineRow = {
+    /** Id of the span, in hexadecimal. */
+    span_id: string;
+    /** Number of its ancestors. */
+    depth: number;
+    /** Name of the service. */
+    service: string;
+    /** Name of the span. */
+    operation: string;
+    /** The statement or route of a call, without values and lists of columns, or the name. */
+    label: string;
+    /** Kind of the span. */
+    kind: string;
+    /** Time from the start of the trace to that of the span, with corrected clocks. */
+    offset_ns: number;
+    /** Duration of the span. */
+    duration_ns: number;
+    /** Whether it has failed, by its status or its attributes. */
+    failed: boolean;
+    /** Number of equal spans that the row stands for. */
+    count: number;
+    /** Sum of their durations. */
+    total_ns: number;
+    /** Their first start and last end, from the start of the trace. */
+    extent_ns: number[];
+    /** 0 for the most important row: failures, then the critical path, then the rest. */
+    rank: number;
 };
 
 export type OverrideBody = {
@@ -4713,6 +4746,35 @@ export type SplitBody = {
     alerts: string[];
 };
 
+export type SqlAnswer = {
+    columns: SqlColumn[];
+    /** Times are RFC 3339 in UTC. Decimals, inf and nan are strings. */
+    rows: unknown[][];
+    meta: SqlMeta;
+};
+
+export type SqlColumn = {
+    name: string;
+    /** The type in ClickHouse, such as UInt64 or Map(String, String). */
+    type: string;
+};
+
+export type SqlMeta = {
+    /** Milliseconds between the request and its response. */
+    elapsed_ms: number;
+    /** Says if data of the range has expired, is late or is damaged. */
+    warnings: string[];
+};
+
+export type SqlRequest = {
+    /** One SELECT. */
+    statement: string;
+    /** Start of the range. By default it has none. */
+    from: string | null;
+    /** End of the range, exclusive. By default it has none. */
+    to: string | null;
+};
+
 export type StackFrame = {
     function: string;
     file: string;
@@ -5277,6 +5339,8 @@ export type TraceAnalysis = {
     clock_corrections: ClockCorrection[];
     /** Null without the parameter `calls`. */
     calls: CallGroup[] | null;
+    /** Null without the parameter `outline`. */
+    outline: TraceOutline | null;
     meta: Meta;
 };
 
@@ -5375,6 +5439,17 @@ export type TraceLogsAnswer = {
     meta: Meta;
     /** The oldest first. */
     logs: TraceLogRecord[];
+};
+
+export type TraceOutline = {
+    /** Start of the trace, nanoseconds since 1970. */
+    start: string;
+    /** Number of failed spans. */
+    errors: number;
+    /** Each before its children, which are sorted by start. */
+    rows: OutlineRow[];
+    /** A sentence for each finding, except failures. */
+    findings: string[];
 };
 
 export type TraceRetention = {
