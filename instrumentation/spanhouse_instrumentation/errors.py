@@ -7,6 +7,8 @@ import logging
 import os
 import re
 from collections.abc import Callable
+from inspect import CO_VARARGS
+from types import FrameType
 from typing import ParamSpec, TypeVar
 
 from spanhouse_instrumentation.privacy.query_secrets import remove_secrets
@@ -24,7 +26,7 @@ _logged_messages: set[str] = set()
 def suppress_errors(default: D) -> Callable[[Callable[P, T]], Callable[P, T | D]]:
     """Decorate a function to log each type of exception once, and to return `default` instead of raising it.
 
-    Exceptions are raised only in Spanhouse's own tests.
+    Exceptions are raised only in Spanhouse's own tests, or if they are the program's, as a timeout from a signal is.
     """
 
     def decorate(function: Callable[P, T]) -> Callable[P, T | D]:
@@ -33,7 +35,7 @@ def suppress_errors(default: D) -> Callable[[Callable[P, T]], Callable[P, T | D]
             try:
                 return function(*args, **kwargs)
             except Exception as error:
-                if is_raising_errors():
+                if is_raising_errors() or _is_from_signal_handler(error):
                     raise
                 warn_once(f"{function.__qualname__}: {type(error).__name__}", error)
                 return default
@@ -41,6 +43,23 @@ def suppress_errors(default: D) -> Callable[[Callable[P, T]], Callable[P, T | D]
         return call
 
     return decorate
+
+
+def _is_from_signal_handler(error: Exception) -> bool:
+    """Recognize a handler in a traceback by an argument after the signal: the frame that it has interrupted."""
+    entry = error.__traceback__
+    while entry is not None and entry.tb_next is not None:
+        interrupted, entry = entry.tb_frame, entry.tb_next
+        if any(value is interrupted for value in _read_arguments(entry.tb_frame)[1:]):
+            return True
+    return False
+
+
+def _read_arguments(frame: FrameType) -> list[object]:
+    code, values = frame.f_code, frame.f_locals
+    arguments = [values.get(name) for name in code.co_varnames[: code.co_argcount]]
+    rest = code.co_flags & CO_VARARGS and values.get(code.co_varnames[code.co_argcount + code.co_kwonlyargcount])
+    return [*arguments, *rest] if type(rest) is tuple else arguments
 
 
 def describe_error(error: BaseException) -> str:
