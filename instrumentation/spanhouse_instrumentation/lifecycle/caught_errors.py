@@ -34,6 +34,13 @@ def remember_error(
             errors.append(_Caught(error, time.time_ns(), is_failure))
 
 
+def forget_error(span: object, error: BaseException) -> None:
+    """Release the last exception of a span, and so its frames, if it is this one or its cause."""
+    errors = getattr(span, "__dict__", {}).get(_KEY)
+    if errors and (errors[-1].error is error or errors[-1].error is error.__cause__):
+        errors.pop()
+
+
 def record_caught_errors(span: Any, holder: object = None) -> None:
     """Add the failures to a span that is about to end. holder: what was the current span in its place."""
     if errors := getattr(holder or span, _KEY, None):

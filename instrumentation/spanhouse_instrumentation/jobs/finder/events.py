@@ -26,8 +26,8 @@ from spanhouse_instrumentation.jobs.finder.calls import Calls
 from spanhouse_instrumentation.jobs.finder.failures import is_hidden_failure
 from spanhouse_instrumentation.jobs.finder.frames import package_of, read_way
 from spanhouse_instrumentation.jobs.finder.functions import Function, can_be_job, find_name
-from spanhouse_instrumentation.jobs.finder.libraries import AGENT_FRAMEWORKS, RUN_FUNCTIONS
-from spanhouse_instrumentation.lifecycle.caught_errors import remember_error
+from spanhouse_instrumentation.jobs.finder.libraries import AGENT_FRAMEWORKS, RUN_FUNCTIONS, TRACED_PACKAGES
+from spanhouse_instrumentation.lifecycle.caught_errors import forget_error, remember_error
 from spanhouse_instrumentation.lifecycle.open_spans import lone_call_hooks
 from spanhouse_instrumentation.settings import Settings
 from spanhouse_instrumentation.span_places import is_program_span
@@ -49,6 +49,7 @@ class Finder:
         self._functions: dict[tuple[str, int, str], Function] = {}
         self._task_factories: set[int] = set()
         self._library_files: set[str] = set()
+        self._remembered_id = 0  # of the latest exception that has passed from the program into a library
 
     def start(self) -> None:
         events = _monitoring.events
@@ -91,6 +92,8 @@ class Finder:
         try:
             if code.co_filename not in self._library_files or code.co_name in _NOTICED_NAMES:
                 self._end(sys._getframe(1), error)
+            if self._remembered_id and self._remembered_id in (id(error), id(error.__cause__)):
+                self._forget_if_returned(sys._getframe(1), error)
         except RecursionError:
             return
 
@@ -140,6 +143,14 @@ class Finder:
             span = get_current_span()
             if is_open_request(span) or (span.is_recording() and not is_program_span(span)):
                 remember_error(span, error, self._is_hidden_failure)
+                self._remembered_id = id(error)
+
+    @suppress_errors(default=None)
+    def _forget_if_returned(self, frame: FrameType, error: BaseException) -> None:
+        """Leave an exception to the program if a library passes it back. A web framework's may still fail a request."""
+        if frame.f_back and self._callers.is_own(frame.f_back) and package_of(frame) not in TRACED_PACKAGES:
+            forget_error(get_current_span(), error)
+            self._remembered_id = 0
 
     @suppress_errors(default=None)
     def _notice_task(self, frame: FrameType, task: Any) -> None:

@@ -12,13 +12,15 @@ from __future__ import annotations
 
 from spanhouse_instrumentation.jobs.finder.callers import Callers
 from spanhouse_instrumentation.jobs.finder.frames import is_intermediate, is_other_caller, package_of
-from spanhouse_instrumentation.jobs.finder.libraries import INSTRUCTIONS_TO_WORKERS, TRACED_PACKAGES
+from spanhouse_instrumentation.jobs.finder.libraries import INSTRUCTIONS_TO_WORKERS, RETRY_PACKAGES, TRACED_PACKAGES
 
 _ANSWERS = (NotImplementedError, StopAsyncIteration, StopIteration, Warning)
 
 
 def is_hidden_failure(callers: Callers, error: BaseException) -> bool:
     libraries, entry = [], error.__traceback__
+    if entry is None or package_of(entry.tb_frame) in RETRY_PACKAGES:
+        return False
     while entry is not None and not callers.is_own(entry.tb_frame):
         if not is_intermediate(entry.tb_frame):
             libraries.append(entry.tb_frame)

@@ -8,9 +8,10 @@ from collections.abc import Collection
 from spanhouse_instrumentation.libraries import MODULES
 from spanhouse_instrumentation.settings import Settings
 
+RETRY_PACKAGES = {"backoff", "retry", "retrying", "stamina", "tenacity"}
 INTERMEDIATE_PACKAGES = {*sys.stdlib_module_names, "anyio", "trio", "uvloop"} - {"logging"}
 INTERMEDIATE_PACKAGES |= {"opentelemetry", "spanhouse_installation", "spanhouse_instrumentation", "wrapt"}
-INTERMEDIATE_PACKAGES |= {"backoff", "retry", "retrying", "stamina", "tenacity"}
+INTERMEDIATE_PACKAGES |= RETRY_PACKAGES
 """These only pass a call on, as `functools` does, repeat it, or run an event loop."""
 
 POOLS = (

@@ -14,7 +14,7 @@ names say so, as in `Consumer.start`.
 from __future__ import annotations
 
 import re
-from types import CodeType, FrameType
+from types import CodeType, FrameType, FunctionType
 from typing import NamedTuple
 
 from spanhouse_instrumentation.jobs.finder.frames import find_wrapped, is_pool, name_of, package_of
@@ -52,12 +52,20 @@ class Workers:
             return False
         if not NO_WORKERS.isdisjoint(map(package_of, libraries)):
             return False
-        if (wrapped := find_wrapped(stack.libraries[-1])) and wrapped.__code__ is code:
-            return False  # only a decorator is between the function and its caller
+        if _is_wrapper_of(stack.libraries[-1], code):
+            return False  # only decorators are between the function and its caller
         if self.is_test_run:
             return is_unmistakable
         is_polling = stack.libraries[-1].f_code in self._polling_functions
         return not stack.is_below_program or is_polling or has_worker_name(stack)
+
+
+def _is_wrapper_of(frame: FrameType, code: CodeType) -> bool:
+    function, seen = find_wrapped(frame), set()
+    while type(function) is FunctionType and function not in seen:
+        seen.add(function)
+        function = vars(function).get("__wrapped__")
+    return any(wrapped.__code__ is code for wrapped in seen)
 
 
 def has_worker_name(stack: Stack) -> bool:

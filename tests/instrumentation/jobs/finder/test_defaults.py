@@ -44,5 +44,11 @@ def test_exception_that_a_library_catches_is_an_event_unless_it_is_expected(prog
         "raised as a cause": ["oven.RefusedError"],
         "expected": [],
         "retried": [],
+        "retried beyond a decorator": [],
         "caught by the program": [],
+        "caught by the program as a cause": [],
     }
+
+
+def test_exception_that_the_program_catches_releases_its_frames(programs):
+    assert programs.run("python", "defaults.py", "released_frames").stdout.split() == ["released", "handled"] * 2

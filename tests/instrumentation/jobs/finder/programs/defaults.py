@@ -4,8 +4,10 @@ import asyncio
 import sqlite3
 import sys
 import unittest
+import weakref
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from functools import partial
 
 import oven
 import pydantic
@@ -51,6 +53,7 @@ def script():
     async def main():
         await asyncio.gather(oven.cached(shop.fetch)(0), asyncio.to_thread(shop.report, 0))
         await oven.cached(shop.fetch)(0)
+        await asyncio.gather(oven.cached(oven.cached(shop.fetch))(0))
 
     asyncio.run(main())
 
@@ -75,7 +78,7 @@ def hidden_failures():
         await asyncio.sleep(0)
         raise TimeoutError
 
-    attempts = iter([KeyError(7)])
+    attempts, orders = iter([KeyError(7)]), [{}, {"id": 7}]
     retry = tenacity.retry(lambda: (error := next(attempts, None)) and throw(error))
     cases = {
         "caught": lambda: oven.work((shop.fail, 7), (shop.add, 1, 2), (shop.fail, 7)),
@@ -87,12 +90,28 @@ def hidden_failures():
         "raised as a cause": lambda: oven.call_and_wrap(shop.fail, 7),
         "expected": lambda: oven.work((throw, SoldOutError()), (throw, Retry()), (throw, NotImplementedError())),
         "retried": retry,
+        "retried beyond a decorator": tenacity.retry(partial(oven.call, lambda: orders.pop(0)["id"])),
     }
     for name, case in cases.items():
         with suppress(Exception), shop.tracer.start_as_current_span(name):
             case()
     with shop.tracer.start_as_current_span("caught by the program"), suppress(KeyError):
         oven.call(shop.fail, 7)
+    with shop.tracer.start_as_current_span("caught by the program as a cause"), suppress(oven.RefusedError):
+        oven.call_and_wrap(shop.fail, 7)
+
+
+def released_frames():
+    def fail():
+        lock = set()
+        weakref.finalize(lock, print, "released")
+        raise KeyError
+
+    with shop.tracer.start_as_current_span("request"):
+        for call in oven.call, oven.call_and_wrap:
+            with suppress(KeyError, oven.RefusedError):
+                call(fail)
+            print("handled")
 
 
 if __name__ == "__main__":
