@@ -6,6 +6,7 @@ Libraries also call the program for sort keys, properties and hooks. How the nea
     self.job()                       a job
     await handler(message)           a job
     on_message(client, message)      perhaps a job; a sort key looks the same
+    plugin.refresh()                 perhaps a job; libraries call many methods of a subclass by their names
     item.price                       no job
 """
 
@@ -15,7 +16,7 @@ import re
 import sys
 from collections.abc import Collection, Iterable, Iterator
 from functools import partial
-from inspect import CO_COROUTINE
+from inspect import CO_COROUTINE, getattr_static
 from types import CodeType, FrameType, FunctionType, MethodType
 from typing import Any, NamedTuple
 from weakref import WeakKeyDictionary
@@ -79,10 +80,7 @@ class Callers:
             return None
         if all(map(is_pool, stack.libraries)) and (submitter := self._submitters.get(code)):
             return submitter
-        way = read_way(stack.libraries[0].f_code, stack.libraries[0].f_lasti)
-        is_method = code.co_varnames[:1] in (("self",), ("cls",))
-        if way is Way.NO_ARGUMENTS and is_method:  # libraries call many methods of a subclass
-            way = Way.FIXED_ARGUMENTS
+        way = _find_way(stack.libraries[0], code)
         return None if way is None else self._judge(stack, code, way)
 
     def notice_task(self, task: Any, frame: FrameType) -> None:
@@ -144,6 +142,18 @@ class Callers:
         return Caller(package, is_unmistakable, is_certain=way is not Way.FIXED_ARGUMENTS)
 
 
+def _find_way(caller: FrameType, code: CodeType) -> Way | None:
+    """Return how a library calls a function. A method is part of an interface if the library knows its name."""
+    way = read_way(caller.f_code, caller.f_lasti)
+    if way is Way.FIXED_ARGUMENTS and code.co_name == "__call__":  # as for the middleware of WSGI
+        return None
+    is_method = code.co_varnames[:1] in (("self",), ("cls",))
+    if way is not Way.NO_ARGUMENTS or not is_method:
+        return way
+    texts = [constant for constant in caller.f_code.co_consts if type(constant) is str]  # for `getattr`
+    return Way.FIXED_ARGUMENTS if code.co_name in (*caller.f_code.co_names, *texts) else way
+
+
 def _is_hook(stack: Stack) -> bool:
     """Judge by the names of the two nearest callers, because a helper such as `maybe_await` can be between."""
     names = [frame.f_code.co_name for frame in stack.libraries[:2]]
@@ -177,6 +187,8 @@ def _list_code(values: Iterable[Any]) -> Iterator[CodeType]:
             yield from _list_code([value.func, *value.args[:1]])  # as in `partial(context.run, function)`
         elif kind is tuple:
             yield from _list_code(value[:1])
+        elif callable(value) and type(method := getattr_static(kind, "__call__", None)) is FunctionType:
+            yield method.__code__
 
 
 def _find_task(frame: FrameType) -> Any:

@@ -40,7 +40,7 @@ class Function:
 def can_be_job(code: CodeType) -> bool:
     """Return whether code is an ordinary function. A generator shares the trace context of whoever continues it."""
     is_function = code.co_flags & inspect.CO_OPTIMIZED  # and not the body of a module or class
-    is_special = code.co_name.startswith("__") and code.co_name.endswith("__")
+    is_special = code.co_name.startswith("__") and code.co_name.endswith("__") and code.co_name != "__call__"
     return bool(is_function) and not is_special and not code.co_flags & _GENERATORS
 
 

@@ -14,6 +14,18 @@ def test_unknown_worker_has_all_its_jobs(programs, worker):
     assert programs.count_jobs() == {("shop.add", None): 3, ("shop.fail", "KeyError"): 1, ("shop.report", None): 1}
 
 
+def test_methods_and_callable_objects_are_jobs_from_their_first_run(programs):
+    programs.run("python", "defaults.py", "methods")
+
+    jobs = programs.count_jobs()
+    # On a busy machine, the hook can take long enough to look like work.
+    hooks = [job.span for job in programs.jobs if job.span.name == "methods.Plugin.refresh"]
+    assert not hooks or hooks[0].end_time_unix_nano - hooks[0].start_time_unix_nano >= 1e7
+    del jobs["methods.Plugin.refresh", None]
+    call = "methods.Stock.__call__"
+    assert jobs == {("methods.Stock.count", None): 2, (call, None): 2, (call, "KeyError"): 1}
+
+
 @pytest.mark.parametrize("command", ["defaults.py script", "-m unittest defaults", "-m pytest defaults.py"])
 def test_script_and_test_run_have_no_jobs(programs, command):
     programs.run("python", *command.split())

@@ -43,6 +43,28 @@ def reinitialized_worker():
     thread_worker()
 
 
+def methods():
+    class Stock:
+        def count(self):
+            pass
+
+        def __call__(self, *orders):
+            if orders:
+                raise KeyError(orders)
+
+    class Plugin:
+        def refresh(self):
+            pass
+
+        def __call__(self, _message):
+            shop.report(0)
+
+    stock = Stock()
+    oven.in_thread(oven.repeat, Plugin(), stock.count, stock.count, stock)
+    oven.in_thread(oven.work, (stock, 7))
+    asyncio.run(oven.offload((stock,)))
+
+
 def script():
     sqlite3.connect(":memory:").execute("SELECT 1")
     oven.work(*JOBS)
