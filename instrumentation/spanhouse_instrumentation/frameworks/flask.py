@@ -2,22 +2,47 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from contextlib import ExitStack
 from typing import Any
 
 import flask
 from opentelemetry.instrumentation import flask as upstream
 from werkzeug.exceptions import HTTPException
-from wrapt import ObjectProxy
+from wrapt import ObjectProxy, wrap_function_wrapper
 
-from spanhouse_instrumentation.call_hooks import call_after
+from spanhouse_instrumentation.call_hooks import call_after, call_before
 from spanhouse_instrumentation.errors import suppress_errors
 from spanhouse_instrumentation.frameworks.stream import StreamParts, StreamSpan
+from spanhouse_instrumentation.servers.late_errors import ApplicationCall, hold_span
 
 
 def trace_flask_streams() -> None:
     """Patch Flask, so that new applications keep spans open during streaming."""
     call_after(flask.Flask, "__init__", lambda application, _: application.after_request(_trace_stream))
+
+
+def record_late_errors() -> None:
+    """Patch Flask, so that the span of a request gets the exception of a teardown function or a middleware."""
+
+    def call(function: Callable[..., Any], _application: Any, args: Any, kwargs: Any) -> Any:
+        with ApplicationCall():
+            return function(*args, **kwargs)
+
+    def hold(*_: Any, **__: Any) -> None:
+        if span := flask.request.environ.get(upstream._ENVIRON_SPAN_KEY):
+            hold_span(span)
+
+    def tear_down(function: Callable[..., Any], application: Any, args: Any, kwargs: Any) -> Any:
+        try:
+            return function(*args, **kwargs)
+        except BaseException:
+            _leave_span(application, *args, *kwargs.values())
+            raise
+
+    wrap_function_wrapper(flask.Flask, "__call__", call)
+    call_before(flask.Flask, "finalize_request", hold)
+    wrap_function_wrapper(flask.Flask, "do_teardown_request", tear_down)
 
 
 def hide_unknown_paths() -> None:
@@ -49,6 +74,15 @@ class _Request(ObjectProxy):  # type: ignore[misc]
             return flask.request.url
         except HTTPException:
             return flask.request.path
+
+
+@suppress_errors(default=None)
+def _leave_span(application: flask.Flask, *arguments: Any) -> None:
+    """Call OpenTelemetry's teardown function, which Flask skips after another one has failed."""
+    view_error = next((value for value in arguments if isinstance(value, BaseException)), None)
+    for function in application.teardown_request_funcs.get(None, ()):
+        if getattr(function, "__module__", "") == upstream.__name__:
+            function(view_error)
 
 
 def _trace_stream(response: flask.Response) -> flask.Response:

@@ -75,6 +75,7 @@ def adjust(instrumentation: str, upstream: ModuleType) -> None:
             classes.restore_class(upstream.flask, "Flask", upstream.FlaskInstrumentor())
             flask.accept_invalid_hosts()
             flask.hide_unknown_paths()
+            flask.record_late_errors()
             flask.trace_flask_streams()
             handled_errors.correct_flask_status(upstream)
             mount_points.watch_flask(upstream.flask)

@@ -32,11 +32,15 @@ class StreamSpan:
     def deactivate(self, activation: Any) -> None:
         """Exit the context manager with which OpenTelemetry made the span current, without ending the span."""
         span: Any = self._span
+        held_end = vars(span).get("end")
         span.end = lambda end_time=None: None
         try:
             activation.__exit__(None, None, None)
         finally:
-            del span.end
+            if held_end:
+                span.end = held_end
+            else:
+                del span.end
 
     def run(self, function: Callable[[], T]) -> T:
         """Call a function in the trace context of the request."""
