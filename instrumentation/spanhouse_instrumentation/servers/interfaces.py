@@ -11,6 +11,7 @@ from typing import Any
 from wrapt import FunctionWrapper
 
 from spanhouse_instrumentation.servers.handover import watch_frameworks
+from spanhouse_instrumentation.servers.late_errors import ApplicationCall
 from spanhouse_instrumentation.servers.request import Request
 
 _END = object()
@@ -107,7 +108,7 @@ def _call_wsgi(application: Any, environ: Any, start_response: Any) -> Any:
         request.respond(status[:3])
         return write
 
-    with request:
+    with request, ApplicationCall():
         body = application(environ, start)
     if request.is_open and not _is_complete(body, environ.get("wsgi.file_wrapper")):
         return _SizedBody(request, body) if isinstance(body, Sized) else _Body(request, body)

@@ -29,7 +29,7 @@ def describe(entry):
     return entry.attributes["http.response.status_code"], bool(entry.span.status.code), messages
 
 
-@pytest.mark.parametrize("place", ["teardown", "context", "inner"])
+@pytest.mark.parametrize("place", ["teardown", "context", "inner", "outer"])
 def test_flask_span_has_exception_of_teardown_or_middleware(place, tmp_path):
     _, spans = run_program([PROGRAM, f"/ok?{place}", f"/crash?{place}", f"/stream?{place}", "/ok"], tmp_path)
 
