@@ -38,7 +38,7 @@ from spanhouse_instrumentation.source_files import is_own_file
 
 _EVENT_LOOP = {"asyncio.base_events", "asyncio.events", "asyncio.runners"}
 # The frames beyond these are those of other tasks, or of the parent process.
-_BEGINNINGS = {*_EVENT_LOOP, "multiprocessing.process"}
+_BEGINNINGS = {*_EVENT_LOOP, "multiprocessing.forkserver", "multiprocessing.popen_fork", "multiprocessing.process"}
 _HOOK_CALLER = r"(?:^|_)(?:pre|post|before|after|hooks?|initialize|startup|shutdown|setup|teardown)(?:_|$)"
 
 

@@ -34,6 +34,12 @@ def test_script_and_test_run_have_no_jobs(programs, command):
     assert set(programs.name_parents("step")) == {None}
 
 
+def test_exit_handler_of_a_child_process_is_no_job(programs):
+    assert programs.run("python", "defaults.py", "exit_handlers").stdout.split() == ["closed"] * 3
+
+    assert programs.jobs == []
+
+
 def test_exception_that_a_library_catches_is_an_event_unless_it_is_expected(programs):
     programs.run("python", "defaults.py", "hidden_failures")
 
@@ -45,6 +51,7 @@ def test_exception_that_a_library_catches_is_an_event_unless_it_is_expected(prog
             if pair.key == "exception.type"
         ]
         for entry in programs.sink.spans
+        if entry.span.name != "SELECT"
     }
     assert exceptions == {
         "caught": ["KeyError", "KeyError"],
@@ -52,6 +59,13 @@ def test_exception_that_a_library_catches_is_an_event_unless_it_is_expected(prog
         "caught beyond a validator": ["KeyError"],
         "caught in a task": ["TimeoutError"],
         "caught from a thread": ["KeyError"],
+        "caught beyond a context manager": ["KeyError"],
+        "caught from a task": ["TimeoutError"],
+        "caught before others": ["KeyError"],
+        "caught from a method": ["AttributeError"],
+        "gathered": [],
+        "read from a future": [],
+        "probed": [],
         "raised": ["KeyError"],
         "raised as a cause": ["oven.RefusedError"],
         "expected": [],
@@ -62,5 +76,5 @@ def test_exception_that_a_library_catches_is_an_event_unless_it_is_expected(prog
     }
 
 
-def test_exception_that_the_program_catches_releases_its_frames(programs):
-    assert programs.run("python", "defaults.py", "released_frames").stdout.split() == ["released", "handled"] * 2
+def test_handled_exception_releases_its_frames(programs):
+    assert programs.run("python", "defaults.py", "released_frames").stdout == ""

@@ -1,6 +1,9 @@
 """Workers and other programs that use an unknown library. The argument names a function of this file."""
 
 import asyncio
+import atexit
+import multiprocessing
+import gc
 import sqlite3
 import sys
 import unittest
@@ -8,6 +11,7 @@ import weakref
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from functools import partial
+from typing import Annotated
 
 import oven
 import pydantic
@@ -80,6 +84,16 @@ def script():
     asyncio.run(main())
 
 
+def register_exit_handler():
+    atexit.register(lambda: print("closed", flush=True))
+
+
+def exit_handlers():
+    for method in "fork", "forkserver", "spawn":
+        child = multiprocessing.get_context(method).Process(target=register_exit_handler)
+        oven.in_thread(oven.work, (child.start,), (child.join,))
+
+
 class Tests(unittest.TestCase):
     def test_workers(self):
         thread_worker()
@@ -100,6 +114,24 @@ def hidden_failures():
         await asyncio.sleep(0)
         raise TimeoutError
 
+    async def gather(coroutine):
+        await asyncio.gather(coroutine, return_exceptions=True)
+
+    def read_future():
+        with ThreadPoolExecutor() as executor:
+            executor.submit(shop.fail, 7).exception()
+
+    def reuse_id():
+        oven.work((shop.fail, 7))
+        for _ in range(100):
+            with suppress(KeyError):
+                shop.fail(7)
+
+    class Cake:
+        @property
+        def weight(self):
+            raise AttributeError
+
     attempts, orders = iter([KeyError(7)]), [{}, {"id": 7}]
     retry = tenacity.retry(lambda: (error := next(attempts, None)) and throw(error))
     cases = {
@@ -108,6 +140,13 @@ def hidden_failures():
         "caught beyond a validator": lambda: oven.work((pydantic.validate_call(shop.fail), 7)),
         "caught in a task": lambda: asyncio.run(oven.work_in_turn(time_out)),
         "caught from a thread": lambda: asyncio.run(oven.offload((shop.fail, 7))),
+        "caught beyond a context manager": lambda: oven.work_in_context(shop.fail, 7),
+        "caught from a task": lambda: asyncio.run(oven.work_in_task(time_out)),
+        "caught before others": reuse_id,
+        "caught from a method": lambda: oven.work((lambda cake: cake.weight, Cake())),
+        "gathered": lambda: asyncio.run(gather(oven.cached(time_out)())),
+        "read from a future": read_future,
+        "probed": lambda: oven.read(Cake(), "weight"),
         "raised": lambda: oven.call(shop.fail, 7),
         "raised as a cause": lambda: oven.call_and_wrap(shop.fail, 7),
         "expected": lambda: oven.work((throw, SoldOutError()), (throw, Retry()), (throw, NotImplementedError())),
@@ -124,16 +163,46 @@ def hidden_failures():
 
 
 def released_frames():
-    def fail():
-        lock = set()
-        weakref.finalize(lock, print, "released")
-        raise KeyError
+    """Print the cases in which a failed function still has its variables after the exception is handled."""
+    database, cursors = sqlite3.connect(":memory:", check_same_thread=False), weakref.WeakSet()
 
-    with shop.tracer.start_as_current_span("request"):
-        for call in oven.call, oven.call_and_wrap:
-            with suppress(KeyError, oven.RefusedError):
-                call(fail)
-            print("handled")
+    def fail(*_):
+        cursor = database.cursor()
+        cursors.add(cursor)
+        raise ValueError
+
+    async def fail_later():
+        await asyncio.sleep(0)
+        fail()
+
+    async def call(function, *arguments):
+        function(*arguments)
+
+    validator = pydantic.TypeAdapter(Annotated[int, pydantic.AfterValidator(lambda value: fail(value))])
+    cases = {
+        "passed back": lambda: call(oven.call, fail),
+        "passed back as a cause": lambda: call(oven.call_and_wrap, fail),
+        "hidden": lambda: call(oven.work, (fail,)),
+        "validator": lambda: call(validator.validate_python, 1),
+        "wait_for": lambda: asyncio.wait_for(fail_later(), 60),
+        "gather": lambda: asyncio.gather(fail_later(), return_exceptions=True),
+        "to_thread": lambda: asyncio.to_thread(fail),
+    }
+
+    async def main():
+        for name, case in cases.items():
+            with shop.tracer.start_as_current_span(name):
+                with suppress(ValueError, oven.RefusedError):
+                    await case()
+                await asyncio.to_thread(int)  # the event loop and the pool's only thread drop their last result
+                if cursors:
+                    print(name)
+                    cursors.clear()
+
+    gc.disable()
+    with asyncio.Runner() as runner:
+        runner.get_loop().set_default_executor(ThreadPoolExecutor(1))
+        runner.run(main())
 
 
 if __name__ == "__main__":
