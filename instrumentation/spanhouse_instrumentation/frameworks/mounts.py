@@ -22,6 +22,7 @@ from spanhouse_instrumentation.frameworks.mount_points import (
 )
 from spanhouse_instrumentation.import_hooks import when_imported
 
+SPAN_KEY = "spanhouse.span"  # in the scope of a traced request
 _IS_TRACED = "spanhouse.is_traced"
 _LEAVES_FRAMEWORK = "spanhouse.leaves_framework"  # the route ends at a mount whose own routes are unknown
 
@@ -82,6 +83,7 @@ def _trace_once(asgi: ModuleType) -> None:
 
     @wraps(original_wrap_send)
     def wrap_send(self: Any, span: Any, name: str, scope: Any, *args: Any, **kwargs: Any) -> Any:
+        scope[SPAN_KEY] = span
         if scope.get(_LEAVES_FRAMEWORK):
             current_mount_point.set(MountPoint(name.partition(" ")[2], span))
         return original_wrap_send(self, span, name, scope, *args, **kwargs)

@@ -62,8 +62,10 @@ def adjust(instrumentation: str, upstream: ModuleType) -> None:
                 classes.restore_falcon_class(upstream)
         case "fastapi" | "starlette":
             from spanhouse_instrumentation.frameworks.mounts import trace_mounted_applications
+            from spanhouse_instrumentation.frameworks.starlette import record_stream_errors
 
             trace_mounted_applications(upstream)
+            record_stream_errors()
             handled_errors.correct_asgi_status()
             if instrumentation == "fastapi":
                 classes.restore_class(upstream.fastapi, "FastAPI", upstream.FastAPIInstrumentor())

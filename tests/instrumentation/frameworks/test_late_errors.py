@@ -35,3 +35,32 @@ def test_flask_span_has_exception_of_teardown_or_middleware(place, tmp_path):
 
     failure = (500, True, [place])
     assert list(map(describe, spans)) == [failure, (500, True, ["view", place]), failure, (200, False, [])]
+
+
+FASTAPI = """
+import fastapi, fastapi.responses, fastapi.testclient
+
+def print_lines(count):
+    yield from ["line"] * count
+    raise ValueError("out of ink")
+
+async def pass_on(request, call_next):
+    return await call_next(request)
+
+def view(count: int):
+    return fastapi.responses.StreamingResponse(print_lines(count))
+
+for middlewares in range(3):
+    app = fastapi.FastAPI()
+    app.get("/{count}")(view)
+    for _ in range(middlewares):
+        app.middleware("http")(pass_on)
+    for path in ("/0", "/1"):
+        fastapi.testclient.TestClient(app, raise_server_exceptions=False).get(path)
+"""
+
+
+def test_fastapi_span_has_exception_of_stream_once_with_any_middleware(tmp_path):
+    _, spans = run_program(["-c", FASTAPI], tmp_path)
+
+    assert list(map(describe, spans)) == [(200, True, ["out of ink"])] * 6
