@@ -65,7 +65,10 @@ class StreamSpan:
     def fail(self, error: BaseException) -> None:
         """Record the error of a failed stream and finish the request, because some servers do not close the stream."""
         self._error = error
-        self.close()
+        try:
+            self.close()
+        finally:
+            self._error = None  # its traceback refers to this object, and the cycle would keep the stream's frames
 
     def close(self) -> None:
         """Finish the request, which ends its span; further calls have no effect."""

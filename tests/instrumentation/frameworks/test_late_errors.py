@@ -64,3 +64,9 @@ def test_fastapi_span_has_exception_of_stream_once_with_any_middleware(tmp_path)
     _, spans = run_program(["-c", FASTAPI], tmp_path)
 
     assert list(map(describe, spans)) == [(200, True, ["out of ink"])] * 6
+
+
+def test_failed_flask_stream_releases_its_variables_without_garbage_collection(tmp_path):
+    process, _ = run_program([PROGRAM, "/stream"], tmp_path)
+
+    assert process.stdout.split() == ["released", "done"]
