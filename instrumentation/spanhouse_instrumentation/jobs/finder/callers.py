@@ -29,10 +29,16 @@ from spanhouse_instrumentation.jobs.finder.frames import (
     is_other_caller,
     is_pool,
     module_of,
+    name_of,
     package_of,
     read_way,
 )
-from spanhouse_instrumentation.jobs.finder.libraries import AGENT_FRAMEWORKS, INTERMEDIATE_PACKAGES, WEB_SERVERS
+from spanhouse_instrumentation.jobs.finder.libraries import (
+    AGENT_FRAMEWORKS,
+    INTERMEDIATE_PACKAGES,
+    PROCESS_POOLS,
+    WEB_SERVERS,
+)
 from spanhouse_instrumentation.jobs.finder.workers import Stack, Workers, has_worker_name
 from spanhouse_instrumentation.source_files import is_own_file
 
@@ -61,6 +67,7 @@ class Callers:
         self.workers = Workers()
         self._creators: WeakKeyDictionary[Any, Caller] = WeakKeyDictionary()  # by task
         self._submitters: WeakKeyDictionary[CodeType, Caller | None] = WeakKeyDictionary()
+        self._delegated: set[CodeType] = set()  # the functions of libraries that the program has passed to a pool
         self._queues: set[str] = set()  # the packages that have run an unmistakable job
 
     def is_own(self, frame: FrameType) -> bool:
@@ -88,24 +95,38 @@ class Callers:
         coroutine_frame = getattr(task.get_coro(), "cr_frame", None)
         if coroutine_frame is None or not self.is_own(coroutine_frame):
             return
-        if caller := self._judge_handover(frame, coroutine_frame.f_code):
+        if caller := self._judge_handover(self._read_handover(frame), coroutine_frame.f_code):
             self._creators[task] = caller
 
     def notice_submission(self, frame: FrameType) -> None:
-        """Remember which library passes a function to a pool of threads, because only the pool calls it."""
+        """Remember who passes a function to a pool of threads, because only the pool calls it."""
+        stack = self._read_handover(frame)
         for code in _list_code(frame.f_locals.values()):
             if is_own_file(code.co_filename, self.own_packages):
-                self._submitters[code] = self._judge_handover(frame, code)
+                self._submitters[code] = self._judge_handover(stack, code)
+            elif stack.libraries:
+                self._delegated.discard(code)
+            else:
+                self._delegated.add(code)
 
     def read_stack(self, frame: FrameType | None) -> Stack:
         libraries: list[FrameType] = []
         while frame is not None and module_of(frame) not in _BEGINNINGS:
-            if self.is_own(frame):
+            if self.is_own(frame) or (libraries and self._acts_for_program(frame, libraries[-1])):
                 return Stack(libraries, is_below_program=True)
             if not is_intermediate(frame):
                 libraries.append(frame)
             frame = frame.f_back
         return Stack(libraries, is_below_program=False)
+
+    def _acts_for_program(self, frame: FrameType, callee: FrameType) -> bool:
+        """Return whether a frame is that of a pool that calls a library for the program, as in `submit(minimize, f)`.
+
+        Where the submitter is unknown, the program is assumed. A worker then shows itself by its name or its polling.
+        """
+        if not is_pool(frame) or is_pool(callee):
+            return False
+        return callee.f_code in self._delegated or name_of(frame).startswith(PROCESS_POOLS)
 
     def _judge_run(self, frame: FrameType) -> Caller | None:
         """Return the framework if the program begins the run of an agent, and the framework does not call itself."""
@@ -116,12 +137,15 @@ class Callers:
         is_internal = not AGENT_FRAMEWORKS.isdisjoint(map(package_of, callers))
         return None if is_internal else Caller(package, is_unmistakable=True, is_certain=True)
 
-    def _judge_handover(self, frame: FrameType | None, code: CodeType) -> Caller | None:
+    def _read_handover(self, frame: FrameType | None) -> Stack:
+        """Return the libraries that pass a function to a pool or an event loop."""
         while frame is not None and package_of(frame) in INTERMEDIATE_PACKAGES and not self.is_own(frame):
             if module_of(frame) == "asyncio.events":  # a callback of the event loop, or a task of the standard library
-                return None
+                return Stack([], is_below_program=False)
             frame = frame.f_back
-        stack = self.read_stack(frame)
+        return self.read_stack(frame)
+
+    def _judge_handover(self, stack: Stack, code: CodeType) -> Caller | None:
         return self._judge(stack, code, Way.STORED_ARGUMENTS) if stack.libraries else None
 
     def _judge(self, stack: Stack, code: CodeType, way: Way) -> Caller | None:

@@ -14,9 +14,10 @@ INTERMEDIATE_PACKAGES |= {"opentelemetry", "spanhouse_installation", "spanhouse_
 INTERMEDIATE_PACKAGES |= RETRY_PACKAGES
 """These only pass a call on, as `functools` does, repeat it, or run an event loop."""
 
+PROCESS_POOLS = ("concurrent.futures.process.", "multiprocessing.pool.")
 POOLS = (
-    *("concurrent.futures.process.", "concurrent.futures.thread.", "multiprocessing.pool.", "sched."),
-    *("anyio._backends._asyncio.WorkerThread.", "trio._threads."),
+    *PROCESS_POOLS,
+    *("concurrent.futures.thread.", "sched.", "anyio._backends._asyncio.WorkerThread.", "trio._threads."),
 )
 """Where these packages run jobs after all, as the beginnings of the names of functions."""
 

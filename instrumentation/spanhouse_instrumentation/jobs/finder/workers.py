@@ -26,7 +26,7 @@ _WORKER_NAME = r"(?i)worker|consum|schedul|job|task|forever"
 class Stack(NamedTuple):
     """The libraries that have led to a call in its thread, task or process, from the nearest one on.
 
-    is_below_program: whether the program has called the last of them.
+    is_below_program: whether the program has called the last of them, itself or through a pool.
     """
 
     libraries: list[FrameType]

@@ -6,7 +6,11 @@ pytestmark = [pytest.mark.slow, pytest.mark.packaging]
 
 
 @pytest.mark.parametrize(
-    "worker", ["thread_worker", "polling_worker", "offloading_worker", "worker_with_hooks", "reinitialized_worker"]
+    "worker",
+    [
+        *("thread_worker", "polling_worker", "offloading_worker", "worker_with_hooks", "reinitialized_worker"),
+        *("pooled_worker", "submitted_worker", "submitted_polling_worker", "worker_in_process_pool"),
+    ],
 )
 def test_unknown_worker_has_all_its_jobs(programs, worker):
     assert programs.run("python", "defaults.py", worker).stderr == ""

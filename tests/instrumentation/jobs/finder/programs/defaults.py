@@ -2,13 +2,13 @@
 
 import asyncio
 import atexit
-import multiprocessing
 import gc
+import multiprocessing
 import sqlite3
 import sys
 import unittest
 import weakref
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from contextlib import suppress
 from functools import partial
 from typing import Annotated
@@ -38,6 +38,25 @@ def worker_with_hooks():
         await shop.fetch(0)
 
     asyncio.run(oven.Worker(shop.fetch, disconnect).start(*JOBS))
+
+
+def pooled_worker():
+    oven.in_pool(oven.work, *JOBS)
+
+
+def submitted_worker():
+    with ThreadPoolExecutor() as executor:
+        executor.submit(oven.Worker().run, *JOBS)
+
+
+def submitted_polling_worker():
+    with ThreadPoolExecutor() as executor:
+        executor.submit(oven.serve, {job[0]: job[0] for job in JOBS}, JOBS)
+
+
+def worker_in_process_pool():
+    with ProcessPoolExecutor(1) as executor:
+        executor.submit(oven.Worker().run, *JOBS)
 
 
 def reinitialized_worker():
@@ -75,8 +94,13 @@ def script():
     oven.deliver(shop.report, [0.02])
     with ThreadPoolExecutor() as executor:
         executor.submit(shop.report, 0)
+        executor.submit(oven.call, shop.add, 1, 2).result()
+    with ProcessPoolExecutor(1) as executor:
+        executor.submit(oven.call, shop.add, 1, 2).result()
 
     async def main():
+        await asyncio.to_thread(oven.call_and_wrap, shop.add, 1, 2)
+        await asyncio.gather(asyncio.to_thread(oven.work, *JOBS))
         await asyncio.gather(oven.cached(shop.fetch)(0), asyncio.to_thread(shop.report, 0))
         await oven.cached(shop.fetch)(0)
         await asyncio.gather(oven.cached(oven.cached(shop.fetch))(0))
