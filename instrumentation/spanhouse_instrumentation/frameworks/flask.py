@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import ExitStack
+from types import GeneratorType
 from typing import Any
 
 import flask
 from opentelemetry.instrumentation import flask as upstream
 from werkzeug.exceptions import HTTPException
+from werkzeug.wsgi import ClosingIterator
 from wrapt import ObjectProxy, wrap_function_wrapper
 
 from spanhouse_instrumentation.call_hooks import call_after, call_before
@@ -88,7 +90,8 @@ def _leave_span(application: flask.Flask, *arguments: Any) -> None:
 def _trace_stream(response: flask.Response) -> flask.Response:
     # Werkzeug passes files to the server, and does not learn when they are sent. Its error pages look like streams,
     # which the test client does not close.
-    if response.is_streamed and not response.direct_passthrough and response.status_code < 400:
+    may_be_file_or_error_page = response.direct_passthrough or response.status_code >= 400
+    if isinstance(response.response, GeneratorType) or (response.is_streamed and not may_be_file_or_error_page):
         _keep_span_open(response)
     return response
 
@@ -103,4 +106,6 @@ def _keep_span_open(response: flask.Response) -> None:
     new_activation = environment[upstream._ENVIRON_ACTIVATION_KEY] = ExitStack()
     new_activation.callback(stream_span.deactivate, activation)
     response.response = StreamParts(stream_span, response.response)
+    if response.direct_passthrough:  # the server closes the parts, and not the response
+        response.response = ClosingIterator(response.response, stream_span.close)
     response.call_on_close(stream_span.close)

@@ -70,3 +70,10 @@ def test_failed_flask_stream_releases_its_variables_without_garbage_collection(t
     process, _ = run_program([PROGRAM, "/stream"], tmp_path)
 
     assert process.stdout.split() == ["released", "done"]
+
+
+def test_flask_span_follows_generator_that_is_passed_through_or_rejects(tmp_path):
+    _, spans = run_program([PROGRAM, "/direct", "/rejection", "/direct?complete", "/rejection?complete"], tmp_path)
+
+    failures = [(200, True, ["out of ink"]), (400, True, ["out of ink"])]
+    assert list(map(describe, spans)) == [*failures, (200, False, []), (400, False, [])]

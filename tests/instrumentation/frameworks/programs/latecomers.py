@@ -55,7 +55,8 @@ def view(kind):
         raise ZeroDivisionError("view")
     if kind == "ok":
         return "ok"
-    return flask.Response(print_lines(), 400 if kind == "rejection" else 200, direct_passthrough=kind == "direct")
+    lines = (line for line in [b"first"]) if "complete" in flask.request.args else print_lines()
+    return flask.Response(lines, 400 if kind == "rejection" else 200, direct_passthrough=kind == "direct")
 
 
 app.wsgi_app = add_middleware(app.wsgi_app, "inner")
