@@ -36,7 +36,10 @@ INSTRUMENTATIONS: dict[str, dict[str, str]] = {
         "werkzeug.middleware.dispatcher": "frameworks.mount_points:watch_dispatcher",
         "werkzeug.serving": _PATCH_ATTRIBUTE,
     },
-    "wsgiref": {"wsgiref.simple_server": "servers.hooks:patch_wsgiref"},
+    "wsgiref": {
+        "opentelemetry.instrumentation.wsgi": "servers.attributes:add_missing_paths",
+        "wsgiref.simple_server": "servers.hooks:patch_wsgiref",
+    },
 }
 if "uwsgi" in sys.builtin_module_names:  # uWSGI embeds this Python, so there is no import to wait for
     INSTRUMENTATIONS["uwsgi"] = {"sys": "servers.uwsgi:watch_start"}

@@ -5,7 +5,11 @@ from __future__ import annotations
 import os
 import re
 import sys
+from collections.abc import Callable
+from types import ModuleType
 from typing import Any
+
+from wrapt import wrap_function_wrapper
 
 _METHODS = {"CONNECT", "DELETE", "GET", "HEAD", "OPTIONS", "PATCH", "POST", "PUT", "QUERY", "TRACE"}
 _METHODS |= {"COPY", "LOCK", "MKCALENDAR", "MKCOL", "MOVE", "PROPFIND", "PROPPATCH", "REPORT", "UNLOCK"}  # WebDAV
@@ -35,6 +39,19 @@ def read_attributes(scope: dict[str, Any], path: str, headers: dict[str, str]) -
         "user_agent.original": headers.get("user-agent"),
     }
     return {key: value for key, value in attributes.items() if value}
+
+
+def add_missing_paths(wsgi: ModuleType) -> None:
+    """Patch OpenTelemetry, which reports path and query only with `REQUEST_URI`, although WSGI does not require it."""
+
+    def collect(function: Callable[..., Any], _instance: None, args: Any, kwargs: Any) -> Any:
+        attributes = function(*args, **kwargs)
+        if args and "url.scheme" in attributes and "url.path" not in attributes:  # not with only the old conventions
+            parts = {"url.path": args[0].get("PATH_INFO"), "url.query": args[0].get("QUERY_STRING")}
+            attributes.update({key: value for key, value in parts.items() if value})
+        return attributes
+
+    wrap_function_wrapper(wsgi, "collect_request_attributes", collect)
 
 
 def is_excluded(url: str) -> bool:
