@@ -2,69 +2,88 @@
 
 What one means is known only when the span ends. A framework answers `OutOfStock` with 409, which is no failure, and
 `DatabaseError` with 503, which is. A framework for agents tells the model about a tool's exception, and continues.
+
+Until then, only a summary is kept. The exception would keep its frames, and so their open files, cursors and locks.
 """
 
 from __future__ import annotations
 
 import time
-import traceback
-from collections import deque
-from collections.abc import Callable
-from typing import Any, NamedTuple
+from dataclasses import dataclass, field
+from traceback import TracebackException
+from typing import Any
 
 from spanhouse_instrumentation.errors import suppress_errors
 
 _KEY = "_spanhouse_caught_errors"
-_MAX_ERRORS = 128  # as many events as a span keeps
+_MAX_FAILURES = 128  # as many events as a span keeps
 
 
-class _Caught(NamedTuple):
-    error: BaseException
-    time_ns: int
-    is_failure: Callable[[BaseException], bool] | None
+class Summary:
+    """What an event needs of an exception. Most become none, so the stack is formatted later."""
+
+    def __init__(self, error: BaseException) -> None:
+        kind = type(error)
+        self.name = f"{kind.__module__}.{kind.__qualname__}".removeprefix("builtins.")
+        self.traceback = TracebackException.from_exception(error, lookup_lines=False, compact=True)
+        self.time_ns = time.time_ns()
+
+    def record(self, span: Any) -> None:
+        attributes = {
+            "exception.type": self.name,
+            "exception.message": str(self.traceback),
+            "exception.stacktrace": "".join(self.traceback.format()),
+        }
+        span.record_exception(Exception(), attributes, self.time_ns)  # the attributes replace those of the exception
 
 
-def remember_error(
-    span: object, error: BaseException | None, is_failure: Callable[[BaseException], bool] | None = None
-) -> None:
-    """Keep an exception until a span ends. is_failure: decides then about it, unless a status code does."""
-    if isinstance(error, Exception) and hasattr(span, "__dict__"):
-        errors = vars(span).setdefault(_KEY, deque(maxlen=_MAX_ERRORS))
-        if not errors or errors[-1].error is not error:
-            errors.append(_Caught(error, time.time_ns(), is_failure))
+@dataclass(slots=True)
+class _Caught:
+    """last: the reason for a status code from 500 on. failures: an ordered set, for spans with no such code."""
+
+    last: Summary
+    failures: dict[Summary, None] = field(default_factory=dict)
 
 
-def forget_error(span: object, error: BaseException) -> None:
-    """Release the last exception of a span, and so its frames, if it is this one or its cause."""
-    errors = getattr(span, "__dict__", {}).get(_KEY)
-    if errors and (errors[-1].error is error or errors[-1].error is error.__cause__):
-        errors.pop()
+@suppress_errors(default=None)
+def remember_error(span: object, error: BaseException | None) -> None:
+    """Note an exception that is a failure only if the request is answered with a status code from 500 on."""
+    if isinstance(error, Exception):
+        remember_summary(span, Summary(error), is_failure=False)
+
+
+def remember_summary(span: object, summary: Summary, *, is_failure: bool) -> None:
+    """Note an exception, or correct whether it is a failure."""
+    if not hasattr(span, "__dict__"):
+        return
+    caught = vars(span).setdefault(_KEY, _Caught(summary))
+    if summary.time_ns >= caught.last.time_ns:
+        caught.last = summary
+    if not is_failure:
+        caught.failures.pop(summary, None)
+    elif len(caught.failures) < _MAX_FAILURES:
+        caught.failures[summary] = None
 
 
 def record_caught_errors(span: Any, holder: object = None) -> None:
     """Add the failures to a span that is about to end. holder: what was the current span in its place."""
-    if errors := getattr(holder or span, _KEY, None):
-        _record_failures(span, list(errors))
-        errors.clear()
+    if caught := getattr(holder or span, _KEY, None):
+        vars(holder or span).pop(_KEY, None)
+        _record_failures(span, caught)
 
 
 @suppress_errors(default=None)
-def _record_failures(span: Any, errors: list[_Caught]) -> None:
+def _record_failures(span: Any, caught: _Caught) -> None:
     if not span.is_recording() or getattr(span, "has_exception", False):  # an unsampled span has no events to compare
         return
     events = getattr(span, "events", ())
     stacks = [str(event.attributes.get("exception.stacktrace")) for event in events if event.name == "exception"]
     status_code = span.attributes.get("http.response.status_code") or span.attributes.get("http.status_code") or 0
     if span.kind.name == "SERVER" and status_code >= 400:
-        failures = errors[-1:] if status_code >= 500 and not stacks else []
+        failures = [caught.last] if status_code >= 500 and not stacks else []
     else:
-        causes = {id(caught.error.__cause__) for caught in errors}
-        failures = [
-            caught
-            for caught in errors
-            if caught.is_failure and caught.is_failure(caught.error) and id(caught.error) not in causes
-        ]
-    for error, time_ns, _ in failures:
-        last_line = "".join(traceback.format_exception_only(error))
+        failures = list(caught.failures)
+    for summary in failures:
+        last_line = "".join(summary.traceback.format_exception_only())
         if not any(last_line in stack for stack in stacks):  # also as the cause of the span's exception
-            span.record_exception(error, timestamp=time_ns)
+            summary.record(span)

@@ -1,4 +1,4 @@
-"""The events of `sys.monitoring` for the start and the end of functions.
+"""The events of `sys.monitoring` for the start and the end of functions, and for exceptions.
 
 Python reports the first call of each function. For those of libraries, and for the program's once they are called
 often, the answer `DISABLE` removes the event, so they run at full speed. Returns are reported only for possible jobs.
@@ -11,7 +11,6 @@ from __future__ import annotations
 import atexit
 import sys
 from collections.abc import Collection
-from functools import partial
 from inspect import CO_COROUTINE
 from types import CodeType, FrameType
 from typing import Any
@@ -23,11 +22,10 @@ from spanhouse_instrumentation.errors import suppress_errors, warn_once
 from spanhouse_instrumentation.import_hooks import when_imported
 from spanhouse_instrumentation.jobs.finder.callers import Callers
 from spanhouse_instrumentation.jobs.finder.calls import Calls
-from spanhouse_instrumentation.jobs.finder.failures import is_hidden_failure
+from spanhouse_instrumentation.jobs.finder.failures import Failures
 from spanhouse_instrumentation.jobs.finder.frames import package_of, read_way
 from spanhouse_instrumentation.jobs.finder.functions import Function, can_be_job, find_name
-from spanhouse_instrumentation.jobs.finder.libraries import AGENT_FRAMEWORKS, RUN_FUNCTIONS, TRACED_PACKAGES
-from spanhouse_instrumentation.lifecycle.caught_errors import forget_error, remember_error
+from spanhouse_instrumentation.jobs.finder.libraries import AGENT_FRAMEWORKS, RUN_FUNCTIONS
 from spanhouse_instrumentation.lifecycle.open_spans import lone_call_hooks
 from spanhouse_instrumentation.settings import Settings
 from spanhouse_instrumentation.span_places import is_program_span
@@ -45,21 +43,27 @@ class Finder:
 
     def __init__(self, tool: int, callers: Callers) -> None:
         self._tool, self._callers, self._calls = tool, callers, Calls(callers)
-        self._is_hidden_failure = partial(is_hidden_failure, callers)
+        self._failures = Failures(callers)
         self._functions: dict[tuple[str, int, str], Function] = {}
         self._task_factories: set[int] = set()
         self._library_files: set[str] = set()
-        self._remembered_id = 0  # of the latest exception that has passed from the program into a library
 
     def start(self) -> None:
         events = _monitoring.events
         _monitoring.use_tool_id(self._tool, _NAME)
-        callbacks = {events.PY_START: self._on_call, events.PY_RETURN: self._on_return}
-        for event, callback in {**callbacks, events.PY_UNWIND: self._on_unwind}.items():
+        # Not EXCEPTION_HANDLED, whose callback could make Python skip a `finally` block if a signal interrupts it.
+        callbacks = {
+            events.PY_START: self._on_call,
+            events.PY_RETURN: self._on_return,
+            events.RAISE: self._on_raise,
+            events.RERAISE: self._on_raise,
+            events.PY_UNWIND: self._on_unwind,
+        }
+        for event, callback in callbacks.items():
             _monitoring.register_callback(self._tool, event, callback)
             atexit.register(_monitoring.register_callback, self._tool, event, None)
         atexit.register(self._calls.abort)
-        _monitoring.set_events(self._tool, events.PY_START | events.PY_UNWIND)
+        _monitoring.set_events(self._tool, events.PY_START | events.RAISE | events.RERAISE | events.PY_UNWIND)
 
     def watch_tasks(self, asyncio: Any) -> None:
         """Get the tasks that are created. The last function serves asyncio's own event loop, the others any."""
@@ -68,7 +72,7 @@ class Finder:
             self._task_factories.add(id(function.__code__))
             _monitoring.set_local_events(self._tool, function.__code__, _monitoring.events.PY_RETURN)
 
-    # These three callbacks run for the code of all libraries, so their usual case has to be fast. They can run so near
+    # These four callbacks run for the code of all libraries, so their usual case has to be fast. They can run so near
     # the limit of recursion that no further call is possible, not even that of `contextlib.suppress`.
 
     def _on_call(self, code: CodeType, _offset: int) -> Any:
@@ -88,12 +92,19 @@ class Finder:
         except RecursionError:
             return
 
+    def _on_raise(self, _code: CodeType, _offset: int, error: BaseException) -> None:
+        try:
+            if id(error) in self._failures.followed or error.__cause__ is not None:
+                self._failures.move(error, sys._getframe(1))
+        except RecursionError:
+            return
+
     def _on_unwind(self, code: CodeType, _offset: int, error: BaseException) -> None:
         try:
+            if id(error) in self._failures.followed or error.__cause__ is not None:
+                self._failures.move(error, None)
             if code.co_filename not in self._library_files or code.co_name in _NOTICED_NAMES:
                 self._end(sys._getframe(1), error)
-            if self._remembered_id and self._remembered_id in (id(error), id(error.__cause__)):
-                self._forget_if_returned(sys._getframe(1), error)
         except RecursionError:
             return
 
@@ -142,15 +153,7 @@ class Finder:
         elif isinstance(error, Exception) and self._is_called_by_library(frame):
             span = get_current_span()
             if is_open_request(span) or (span.is_recording() and not is_program_span(span)):
-                remember_error(span, error, self._is_hidden_failure)
-                self._remembered_id = id(error)
-
-    @suppress_errors(default=None)
-    def _forget_if_returned(self, frame: FrameType, error: BaseException) -> None:
-        """Leave an exception to the program if a library passes it back. A web framework's may still fail a request."""
-        if frame.f_back and self._callers.is_own(frame.f_back) and package_of(frame) not in TRACED_PACKAGES:
-            forget_error(get_current_span(), error)
-            self._remembered_id = 0
+                self._failures.follow(error, span)
 
     @suppress_errors(default=None)
     def _notice_task(self, frame: FrameType, task: Any) -> None:
