@@ -13,6 +13,8 @@ from dataclasses import dataclass, field
 from traceback import TracebackException
 from typing import Any
 
+from opentelemetry.util.types import Attributes
+
 from spanhouse_instrumentation.errors import suppress_errors
 
 _KEY = "_spanhouse_caught_errors"
@@ -22,19 +24,20 @@ _MAX_FAILURES = 128  # as many events as a span keeps
 class Summary:
     """What an event needs of an exception. Most become none, so the stack is formatted later."""
 
-    def __init__(self, error: BaseException) -> None:
+    def __init__(self, error: BaseException, time_ns: int | None = None) -> None:
         kind = type(error)
         self.name = f"{kind.__module__}.{kind.__qualname__}".removeprefix("builtins.")
         self.traceback = TracebackException.from_exception(error, lookup_lines=False, compact=True)
-        self.time_ns = time.time_ns()
+        self.time_ns = time_ns or time.time_ns()
 
-    def record(self, span: Any) -> None:
-        attributes = {
+    def record(self, span: Any, attributes: Attributes = None, *, escaped: bool = False) -> None:
+        described = {
             "exception.type": self.name,
             "exception.message": str(self.traceback),
             "exception.stacktrace": "".join(self.traceback.format()),
         }
-        span.record_exception(Exception(), attributes, self.time_ns)  # the attributes replace those of the exception
+        # The attributes replace those of the exception.
+        span.record_exception(Exception(), {**described, **(attributes or {})}, self.time_ns, escaped)
 
 
 @dataclass(slots=True)

@@ -10,6 +10,7 @@ from typing import Any
 from opentelemetry.trace import NonRecordingSpan, Span, SpanContext, SpanKind, Status, StatusCode
 from opentelemetry.util.types import Attributes
 
+from spanhouse_instrumentation.lifecycle.caught_errors import Summary
 from spanhouse_instrumentation.lifecycle.open_spans import before_end, watch
 
 # The SDK keeps 128 events and 128 links. A stream that stays open may have an event for each message.
@@ -71,9 +72,9 @@ class TentativeSpan(NonRecordingSpan):
         timestamp: int | None = None,
         escaped: bool = False,
     ) -> None:
-        time_ns = timestamp or time.time_ns()
+        summary = Summary(exception, timestamp)
         self.has_exception = True
-        self._calls.append(lambda span: span.record_exception(exception, attributes, time_ns, escaped))
+        self._calls.append(lambda span: summary.record(span, attributes, escaped=escaped))
 
     def end(self, end_time: int | None = None) -> None:
         before_end(self)
