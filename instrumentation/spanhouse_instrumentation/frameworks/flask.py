@@ -2,22 +2,49 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from contextlib import ExitStack
+from types import GeneratorType
 from typing import Any
 
 import flask
 from opentelemetry.instrumentation import flask as upstream
 from werkzeug.exceptions import HTTPException
-from wrapt import ObjectProxy
+from werkzeug.wsgi import ClosingIterator
+from wrapt import ObjectProxy, wrap_function_wrapper
 
-from spanhouse_instrumentation.call_hooks import call_after
+from spanhouse_instrumentation.call_hooks import call_after, call_before
 from spanhouse_instrumentation.errors import suppress_errors
 from spanhouse_instrumentation.frameworks.stream import StreamParts, StreamSpan
+from spanhouse_instrumentation.servers.late_errors import ApplicationCall, hold_span
 
 
 def trace_flask_streams() -> None:
     """Patch Flask, so that new applications keep spans open during streaming."""
     call_after(flask.Flask, "__init__", lambda application, _: application.after_request(_trace_stream))
+
+
+def record_late_errors() -> None:
+    """Patch Flask, so that the span of a request gets the exception of a teardown function or a middleware."""
+
+    def call(function: Callable[..., Any], _application: Any, args: Any, kwargs: Any) -> Any:
+        with ApplicationCall():
+            return function(*args, **kwargs)
+
+    def hold(*_: Any, **__: Any) -> None:
+        if span := flask.request.environ.get(upstream._ENVIRON_SPAN_KEY):
+            hold_span(span)
+
+    def tear_down(function: Callable[..., Any], application: Any, args: Any, kwargs: Any) -> Any:
+        try:
+            return function(*args, **kwargs)
+        except BaseException:
+            _leave_span(application, *args, *kwargs.values())
+            raise
+
+    wrap_function_wrapper(flask.Flask, "__call__", call)
+    call_before(flask.Flask, "finalize_request", hold)
+    wrap_function_wrapper(flask.Flask, "do_teardown_request", tear_down)
 
 
 def hide_unknown_paths() -> None:
@@ -51,10 +78,20 @@ class _Request(ObjectProxy):  # type: ignore[misc]
             return flask.request.path
 
 
+@suppress_errors(default=None)
+def _leave_span(application: flask.Flask, *arguments: Any) -> None:
+    """Call OpenTelemetry's teardown function, which Flask skips after another one has failed."""
+    view_error = next((value for value in arguments if isinstance(value, BaseException)), None)
+    for function in application.teardown_request_funcs.get(None, ()):
+        if getattr(function, "__module__", "") == upstream.__name__:
+            function(view_error)
+
+
 def _trace_stream(response: flask.Response) -> flask.Response:
     # Werkzeug passes files to the server, and does not learn when they are sent. Its error pages look like streams,
     # which the test client does not close.
-    if response.is_streamed and not response.direct_passthrough and response.status_code < 400:
+    may_be_file_or_error_page = response.direct_passthrough or response.status_code >= 400
+    if isinstance(response.response, GeneratorType) or (response.is_streamed and not may_be_file_or_error_page):
         _keep_span_open(response)
     return response
 
@@ -69,4 +106,6 @@ def _keep_span_open(response: flask.Response) -> None:
     new_activation = environment[upstream._ENVIRON_ACTIVATION_KEY] = ExitStack()
     new_activation.callback(stream_span.deactivate, activation)
     response.response = StreamParts(stream_span, response.response)
+    if response.direct_passthrough:  # the server closes the parts, and not the response
+        response.response = ClosingIterator(response.response, stream_span.close)
     response.call_on_close(stream_span.close)

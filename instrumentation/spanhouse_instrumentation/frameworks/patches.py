@@ -36,7 +36,10 @@ INSTRUMENTATIONS: dict[str, dict[str, str]] = {
         "werkzeug.middleware.dispatcher": "frameworks.mount_points:watch_dispatcher",
         "werkzeug.serving": _PATCH_ATTRIBUTE,
     },
-    "wsgiref": {"wsgiref.simple_server": "servers.hooks:patch_wsgiref"},
+    "wsgiref": {
+        "opentelemetry.instrumentation.wsgi": "servers.attributes:add_missing_paths",
+        "wsgiref.simple_server": "servers.hooks:patch_wsgiref",
+    },
 }
 if "uwsgi" in sys.builtin_module_names:  # uWSGI embeds this Python, so there is no import to wait for
     INSTRUMENTATIONS["uwsgi"] = {"sys": "servers.uwsgi:watch_start"}
@@ -62,8 +65,10 @@ def adjust(instrumentation: str, upstream: ModuleType) -> None:
                 classes.restore_falcon_class(upstream)
         case "fastapi" | "starlette":
             from spanhouse_instrumentation.frameworks.mounts import trace_mounted_applications
+            from spanhouse_instrumentation.frameworks.starlette import record_stream_errors
 
             trace_mounted_applications(upstream)
+            record_stream_errors()
             handled_errors.correct_asgi_status()
             if instrumentation == "fastapi":
                 classes.restore_class(upstream.fastapi, "FastAPI", upstream.FastAPIInstrumentor())
@@ -75,6 +80,7 @@ def adjust(instrumentation: str, upstream: ModuleType) -> None:
             classes.restore_class(upstream.flask, "Flask", upstream.FlaskInstrumentor())
             flask.accept_invalid_hosts()
             flask.hide_unknown_paths()
+            flask.record_late_errors()
             flask.trace_flask_streams()
             handled_errors.correct_flask_status(upstream)
             mount_points.watch_flask(upstream.flask)

@@ -32,11 +32,15 @@ class StreamSpan:
     def deactivate(self, activation: Any) -> None:
         """Exit the context manager with which OpenTelemetry made the span current, without ending the span."""
         span: Any = self._span
+        held_end = vars(span).get("end")
         span.end = lambda end_time=None: None
         try:
             activation.__exit__(None, None, None)
         finally:
-            del span.end
+            if held_end:
+                span.end = held_end
+            else:
+                del span.end
 
     def run(self, function: Callable[[], T]) -> T:
         """Call a function in the trace context of the request."""
@@ -61,7 +65,10 @@ class StreamSpan:
     def fail(self, error: BaseException) -> None:
         """Record the error of a failed stream and finish the request, because some servers do not close the stream."""
         self._error = error
-        self.close()
+        try:
+            self.close()
+        finally:
+            self._error = None  # its traceback refers to this object, and the cycle would keep the stream's frames
 
     def close(self) -> None:
         """Finish the request, which ends its span; further calls have no effect."""

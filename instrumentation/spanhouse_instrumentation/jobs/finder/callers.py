@@ -6,6 +6,7 @@ Libraries also call the program for sort keys, properties and hooks. How the nea
     self.job()                       a job
     await handler(message)           a job
     on_message(client, message)      perhaps a job; a sort key looks the same
+    plugin.refresh()                 perhaps a job; libraries call many methods of a subclass by their names
     item.price                       no job
 """
 
@@ -15,7 +16,7 @@ import re
 import sys
 from collections.abc import Collection, Iterable, Iterator
 from functools import partial
-from inspect import CO_COROUTINE
+from inspect import CO_COROUTINE, getattr_static
 from types import CodeType, FrameType, FunctionType, MethodType
 from typing import Any, NamedTuple
 from weakref import WeakKeyDictionary
@@ -28,16 +29,22 @@ from spanhouse_instrumentation.jobs.finder.frames import (
     is_other_caller,
     is_pool,
     module_of,
+    name_of,
     package_of,
     read_way,
 )
-from spanhouse_instrumentation.jobs.finder.libraries import AGENT_FRAMEWORKS, INTERMEDIATE_PACKAGES, WEB_SERVERS
+from spanhouse_instrumentation.jobs.finder.libraries import (
+    AGENT_FRAMEWORKS,
+    INTERMEDIATE_PACKAGES,
+    PROCESS_POOLS,
+    WEB_SERVERS,
+)
 from spanhouse_instrumentation.jobs.finder.workers import Stack, Workers, has_worker_name
 from spanhouse_instrumentation.source_files import is_own_file
 
 _EVENT_LOOP = {"asyncio.base_events", "asyncio.events", "asyncio.runners"}
 # The frames beyond these are those of other tasks, or of the parent process.
-_BEGINNINGS = {*_EVENT_LOOP, "multiprocessing.process"}
+_BEGINNINGS = {*_EVENT_LOOP, "multiprocessing.forkserver", "multiprocessing.popen_fork", "multiprocessing.process"}
 _HOOK_CALLER = r"(?:^|_)(?:pre|post|before|after|hooks?|initialize|startup|shutdown|setup|teardown)(?:_|$)"
 
 
@@ -60,6 +67,7 @@ class Callers:
         self.workers = Workers()
         self._creators: WeakKeyDictionary[Any, Caller] = WeakKeyDictionary()  # by task
         self._submitters: WeakKeyDictionary[CodeType, Caller | None] = WeakKeyDictionary()
+        self._delegated: set[CodeType] = set()  # the functions of libraries that the program has passed to a pool
         self._queues: set[str] = set()  # the packages that have run an unmistakable job
 
     def is_own(self, frame: FrameType) -> bool:
@@ -79,10 +87,7 @@ class Callers:
             return None
         if all(map(is_pool, stack.libraries)) and (submitter := self._submitters.get(code)):
             return submitter
-        way = read_way(stack.libraries[0].f_code, stack.libraries[0].f_lasti)
-        is_method = code.co_varnames[:1] in (("self",), ("cls",))
-        if way is Way.NO_ARGUMENTS and is_method:  # libraries call many methods of a subclass
-            way = Way.FIXED_ARGUMENTS
+        way = _find_way(stack.libraries[0], code)
         return None if way is None else self._judge(stack, code, way)
 
     def notice_task(self, task: Any, frame: FrameType) -> None:
@@ -90,24 +95,38 @@ class Callers:
         coroutine_frame = getattr(task.get_coro(), "cr_frame", None)
         if coroutine_frame is None or not self.is_own(coroutine_frame):
             return
-        if caller := self._judge_handover(frame, coroutine_frame.f_code):
+        if caller := self._judge_handover(self._read_handover(frame), coroutine_frame.f_code):
             self._creators[task] = caller
 
     def notice_submission(self, frame: FrameType) -> None:
-        """Remember which library passes a function to a pool of threads, because only the pool calls it."""
+        """Remember who passes a function to a pool of threads, because only the pool calls it."""
+        stack = self._read_handover(frame)
         for code in _list_code(frame.f_locals.values()):
             if is_own_file(code.co_filename, self.own_packages):
-                self._submitters[code] = self._judge_handover(frame, code)
+                self._submitters[code] = self._judge_handover(stack, code)
+            elif stack.libraries:
+                self._delegated.discard(code)
+            else:
+                self._delegated.add(code)
 
     def read_stack(self, frame: FrameType | None) -> Stack:
         libraries: list[FrameType] = []
         while frame is not None and module_of(frame) not in _BEGINNINGS:
-            if self.is_own(frame):
+            if self.is_own(frame) or (libraries and self._acts_for_program(frame, libraries[-1])):
                 return Stack(libraries, is_below_program=True)
             if not is_intermediate(frame):
                 libraries.append(frame)
             frame = frame.f_back
         return Stack(libraries, is_below_program=False)
+
+    def _acts_for_program(self, frame: FrameType, callee: FrameType) -> bool:
+        """Return whether a frame is that of a pool that calls a library for the program, as in `submit(minimize, f)`.
+
+        Where the submitter is unknown, the program is assumed. A worker then shows itself by its name or its polling.
+        """
+        if not is_pool(frame) or is_pool(callee):
+            return False
+        return callee.f_code in self._delegated or name_of(frame).startswith(PROCESS_POOLS)
 
     def _judge_run(self, frame: FrameType) -> Caller | None:
         """Return the framework if the program begins the run of an agent, and the framework does not call itself."""
@@ -118,12 +137,15 @@ class Callers:
         is_internal = not AGENT_FRAMEWORKS.isdisjoint(map(package_of, callers))
         return None if is_internal else Caller(package, is_unmistakable=True, is_certain=True)
 
-    def _judge_handover(self, frame: FrameType | None, code: CodeType) -> Caller | None:
+    def _read_handover(self, frame: FrameType | None) -> Stack:
+        """Return the libraries that pass a function to a pool or an event loop."""
         while frame is not None and package_of(frame) in INTERMEDIATE_PACKAGES and not self.is_own(frame):
             if module_of(frame) == "asyncio.events":  # a callback of the event loop, or a task of the standard library
-                return None
+                return Stack([], is_below_program=False)
             frame = frame.f_back
-        stack = self.read_stack(frame)
+        return self.read_stack(frame)
+
+    def _judge_handover(self, stack: Stack, code: CodeType) -> Caller | None:
         return self._judge(stack, code, Way.STORED_ARGUMENTS) if stack.libraries else None
 
     def _judge(self, stack: Stack, code: CodeType, way: Way) -> Caller | None:
@@ -142,6 +164,18 @@ class Callers:
         elif _is_in_web_server(nearest):
             return None
         return Caller(package, is_unmistakable, is_certain=way is not Way.FIXED_ARGUMENTS)
+
+
+def _find_way(caller: FrameType, code: CodeType) -> Way | None:
+    """Return how a library calls a function. A method is part of an interface if the library knows its name."""
+    way = read_way(caller.f_code, caller.f_lasti)
+    if way is Way.FIXED_ARGUMENTS and code.co_name == "__call__":  # as for the middleware of WSGI
+        return None
+    is_method = code.co_varnames[:1] in (("self",), ("cls",))
+    if way is not Way.NO_ARGUMENTS or not is_method:
+        return way
+    texts = [constant for constant in caller.f_code.co_consts if type(constant) is str]  # for `getattr`
+    return Way.FIXED_ARGUMENTS if code.co_name in (*caller.f_code.co_names, *texts) else way
 
 
 def _is_hook(stack: Stack) -> bool:
@@ -177,6 +211,8 @@ def _list_code(values: Iterable[Any]) -> Iterator[CodeType]:
             yield from _list_code([value.func, *value.args[:1]])  # as in `partial(context.run, function)`
         elif kind is tuple:
             yield from _list_code(value[:1])
+        elif callable(value) and type(method := getattr_static(kind, "__call__", None)) is FunctionType:
+            yield method.__code__
 
 
 def _find_task(frame: FrameType) -> Any:
