@@ -132,6 +132,8 @@ def read_content(response):
     """Return an answer without the parts that only describe it."""
     if response.is_error:
         return None
+    if "attachment" in response.headers.get("Content-Disposition", ""):
+        return {"file": response.content}
     return {name: value for name, value in response.json().items() if name not in ("meta", "warnings", "errors")}
 
 

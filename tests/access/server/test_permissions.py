@@ -49,7 +49,7 @@ KINDS = {
         "POST /mcp",
         "POST /loki/api/v1/.*",
         "POST /prometheus/api/v1/(query|query_range|query_exemplars|series|labels|format_query|parse_query)",
-        "POST /api/v1/(alerts/replay|alerts/preview|slos/preview|dashboards/import/preview|trace-file)",
+        "POST /api/v1/(alerts/replay|alerts/preview|slos/preview|dashboards/import/preview|trace-file|sql)",
     ],
 }
 SENDER = {"post alerts", "test trace"}
