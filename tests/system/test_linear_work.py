@@ -70,6 +70,7 @@ VALUES = {
 VALUES_BY_PATH = {
     "/context": {"id": "0" * 40},
     "/linking-spans": {"span": "ab" * 8},
+    "/sql": {"statement": "SELECT 1"},
     "/link-templates": {"url": "https://a.invalid/{file}"},
     "/weekly-report": {"receiver": "log", "week": "2026-01-05"},
     "/index/volume": {"query": '{a="1"}'},

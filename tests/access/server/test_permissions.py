@@ -19,7 +19,7 @@ KINDS = {
     ],
     "operate": ["GET /metrics"],
     "manage": [r"\w+ /api/v1/(users|tokens|audit)(/.*)?"],
-    "manage data": ["POST /api/v1/(backup|restore-settings|verification|deletions|deletions/preview)"],
+    "manage data": ["POST /api/v1/(backup|restore-settings|verification|deletions|deletions/preview|sql)"],
     "hand over": ["POST /api/v1/primary"],
     "change checks": ["(PUT|DELETE) /api/v1/checks/{name}", "POST /api/v1/checks/{name}/test"],
     "change receivers": ["(PUT|DELETE) /api/v1/receivers/{name}", "POST /api/v1/receivers/{name}/test"],
@@ -49,7 +49,7 @@ KINDS = {
         "POST /mcp",
         "POST /loki/api/v1/.*",
         "POST /prometheus/api/v1/(query|query_range|query_exemplars|series|labels|format_query|parse_query)",
-        "POST /api/v1/(alerts/replay|alerts/preview|slos/preview|dashboards/import/preview|trace-file|sql)",
+        "POST /api/v1/(alerts/replay|alerts/preview|slos/preview|dashboards/import/preview|trace-file)",
     ],
 }
 SENDER = {"post alerts", "test trace"}
