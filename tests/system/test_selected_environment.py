@@ -201,7 +201,8 @@ def read(client, url, parameters):
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
     flags = ("--no-self-tracing", "--no-local-agent", "--no-alerting")  # these add data of their own
-    with running_server("up", tmp_path_factory.mktemp("environments") / "data", *flags) as server:
+    directory = tmp_path_factory.mktemp("environments") / "data"
+    with running_server("up", directory, *flags, module="tests.support.without_archiver") as server:
         yield server
 
 
