@@ -113,6 +113,7 @@ WITHOUT_DATA = {
 VOLATILE = {
     "meta",
     "stats",
+    "infos",
     "cursor",
     "unsettled_traces",
     "inspectedBytes",
@@ -195,7 +196,7 @@ def read(client, url, parameters):
     assert response.status_code == 200, (url, parameters, response.text)
     if response.headers["content-type"].startswith("application/json"):
         return without_volatile(response.json())
-    return re.sub(r"\[[0-9.]+,", "", response.text)  # the time of an event
+    return re.sub(r'\[[0-9.]+,|,"infos":\[.*?\]', "", response.text)  # the time of an event, and its tiers
 
 
 @pytest.fixture(scope="module")

@@ -75,10 +75,10 @@ def test_saved_rules_apply_at_once_to_their_tenant_and_are_audited(laptop):
 
 def test_second_admin_does_not_overwrite_the_first(laptop):
     with admin(laptop, "conflict") as client:
-        responses = [save(client, f"- drop: {name}", revision) for revision in (0, 1) for name in "ab"]
+        responses = [save(client, f"- drop: {name}{revision}", revision) for revision in (0, 1) for name in "ab"]
 
         assert [response.status_code for response in responses] == [200, 409, 200, 409]
-        assert client.get(RULES).json()["text"] == "- drop: a"
+        assert client.get(RULES).json()["text"] == "- drop: a1"
 
 
 @pytest.mark.parametrize(
