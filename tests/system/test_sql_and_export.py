@@ -134,7 +134,6 @@ def test_spans_and_logs_that_are_sent_again_give_the_same_answers(server, run, t
 
     original = read_answers("default")
     assert (len(original["traces"]), len(original["edges"]), len(original["logs"])) == (2 * ORDERS, 5, 2)
-    original["logs"][1]["attributes"]["level"] = "warn"  # the file has the severity, so the line's is not needed for it
     assert read_answers("copy") == original
 
 

@@ -29,7 +29,7 @@ MEDIA_TYPE = "application/jsonl"
 
 _ROWS_PER_LINE = 100
 _MAX_LINE_BYTES = 1 << 20  # what the OpenTelemetry Collector reads by default
-_OTHER_LOG_COLUMNS = "scope_version, scope_attributes, scope_attribute_types, flags, dropped_attributes"
+_OTHER_LOG_COLUMNS = "scope_version, scope_attributes, scope_attribute_types, flags, dropped_attributes, level_key"
 _HAS_NO_TIME = 2  # a bit of `marks`
 
 
@@ -68,9 +68,9 @@ def _encode_lines[Row](
 
 def _encode_logs(rows: Sequence[tuple[Any, ...]], resources: Mapping[int, StoredResource]) -> bytes:
     records: defaultdict[int, defaultdict[bytes, list[Json]]] = defaultdict(lambda: defaultdict(list))
-    for log, version, pairs, types, flags, dropped in rows:
+    for log, version, pairs, types, flags, dropped, level_key in rows:
         scope = orjson.dumps(scope_json(Scope(log.scope_name, version, TypedAttributes(pairs, types), "")))
-        records[log.resource_id][scope].append(_log_record(log, flags, dropped))
+        records[log.resource_id][scope].append(_log_record(log, flags, dropped, level_key))
     groups = [
         resource_json(resources[resource_id])
         | {"scopeLogs": [{"scope": orjson.Fragment(scope), "logRecords": logs} for scope, logs in scopes.items()]}
@@ -79,14 +79,15 @@ def _encode_logs(rows: Sequence[tuple[Any, ...]], resources: Mapping[int, Stored
     return orjson.dumps({"resourceLogs": groups}, option=orjson.OPT_APPEND_NEWLINE)
 
 
-def _log_record(log: StoredLog, flags: int, dropped_attributes: int) -> Json:
-    """Return a record in OTLP/JSON. A line of JSON is its body again, and has the attributes that came from it."""
+def _log_record(log: StoredLog, flags: int, dropped_attributes: int, level_key: str) -> Json:
+    """Return a record in OTLP/JSON. A line of JSON is its body again, with the level and attributes that it gave."""
     end = log.first_member if log.line else None
+    is_level_in_line = bool(log.line and level_key)
     time = "observedTimeUnixNano" if log.marks & _HAS_NO_TIME else "timeUnixNano"
     return without_defaults(
         **{time: str((log.ts + log.clock_offset) % (1 << 64))},
-        severityNumber=log.severity,
-        severityText=log.severity_text,
+        severityNumber=0 if is_level_in_line else log.severity,
+        severityText="" if is_level_in_line else log.severity_text,
         eventName=log.event_name,
         body={"stringValue": log.line or log.body},
         attributes=attribute_list(TypedAttributes(log.attributes[:end], log.attribute_types[:end])),
