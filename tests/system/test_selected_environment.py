@@ -113,7 +113,6 @@ WITHOUT_DATA = {
 VOLATILE = {
     "meta",
     "stats",
-    "infos",
     "cursor",
     "unsettled_traces",
     "inspectedBytes",
@@ -196,7 +195,8 @@ def read(client, url, parameters):
     assert response.status_code == 200, (url, parameters, response.text)
     if response.headers["content-type"].startswith("application/json"):
         return without_volatile(response.json())
-    return re.sub(r'\[[0-9.]+,|,"infos":\[.*?\]', "", response.text)  # the time of an event, and its tiers
+    # An event has its time, and names the tiers that the rollup has filled by then.
+    return re.sub(r'\[[0-9.]+,|,"infos":\["read from tiers[^"]*"\]', "", response.text)
 
 
 @pytest.fixture(scope="module")
