@@ -49,10 +49,11 @@ def services(api: Api, as_json: bool, **options: str | None) -> None:
 
 def _format_row(service: Mapping[str, Any]) -> list[str | Cell]:
     marks, has_requests = service["marks"], service["requests"] > 0
+    error_ratio = service["error_ratio"] if has_requests else None
     return [
         service["service"],
         Cell(", ".join(marks), _STYLES.get(marks[0], "")) if marks else "-",
         f"{service['requests']:,}",
-        humanize_measure(service["error_ratio"] if has_requests else None, "ratio"),
+        Cell(humanize_measure(error_ratio, "ratio"), "red" if error_ratio else ""),
         *(humanize_duration(service["latency_ns"][name] if has_requests else None) for name in _PERCENTILES),
     ]
