@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import ExitStack
+from functools import partial
 from types import GeneratorType
 from typing import Any
 
@@ -16,7 +17,9 @@ from wrapt import ObjectProxy, wrap_function_wrapper
 from spanhouse_instrumentation.call_hooks import call_after, call_before
 from spanhouse_instrumentation.errors import suppress_errors
 from spanhouse_instrumentation.frameworks.stream import StreamParts, StreamSpan
-from spanhouse_instrumentation.servers.late_errors import ApplicationCall, hold_span
+from spanhouse_instrumentation.servers.handover import count_requests_once
+from spanhouse_instrumentation.servers.late_errors import ApplicationCall, hold_measurement, hold_span
+from spanhouse_instrumentation.servers.request import count_failure
 
 
 def trace_flask_streams() -> None:
@@ -25,15 +28,19 @@ def trace_flask_streams() -> None:
 
 
 def record_late_errors() -> None:
-    """Patch Flask, so that the span of a request gets the exception of a teardown function or a middleware."""
+    """Patch Flask, so that the span and the duration of a request show the failure of a teardown or a middleware."""
 
     def call(function: Callable[..., Any], _application: Any, args: Any, kwargs: Any) -> Any:
         with ApplicationCall():
             return function(*args, **kwargs)
 
     def hold(*_: Any, **__: Any) -> None:
-        if span := flask.request.environ.get(upstream._ENVIRON_SPAN_KEY):
+        environ, rule = flask.request.environ, flask.request.url_rule
+        if span := environ.get(upstream._ENVIRON_SPAN_KEY):
             hold_span(span)
+            if "HTTP_UPGRADE" not in environ:  # OpenTelemetry's own measurement follows, unless a teardown fails
+                start_time = environ[upstream._ENVIRON_STARTTIME_KEY]
+                hold_measurement(partial(count_failure, environ, str(rule or ""), start_time))
 
     def tear_down(function: Callable[..., Any], application: Any, args: Any, kwargs: Any) -> Any:
         try:
@@ -42,6 +49,7 @@ def record_late_errors() -> None:
             _leave_span(application, *args, *kwargs.values())
             raise
 
+    count_requests_once()
     wrap_function_wrapper(flask.Flask, "__call__", call)
     call_before(flask.Flask, "finalize_request", hold)
     wrap_function_wrapper(flask.Flask, "do_teardown_request", tear_down)

@@ -18,6 +18,7 @@ from wrapt import wrap_function_wrapper
 from spanhouse_instrumentation.call_hooks import call_before
 from spanhouse_instrumentation.errors import describe_error, suppress_errors
 from spanhouse_instrumentation.lifecycle.caught_errors import remember_error
+from spanhouse_instrumentation.servers.late_errors import hold_span
 
 _SERVER_ERROR = 500
 
@@ -37,6 +38,9 @@ def correct_django_status() -> None:
             if not isinstance(error, client_errors):
                 request.META[middleware._environ_span_key].record_exception(error)
 
+    def hold(middleware: Any, request: Any, _response: Any) -> None:
+        hold_span(request.META.get(middleware._environ_span_key))
+
     @suppress_errors(default=None)
     def store_exception(request: Any = None, **_: Any) -> None:
         if request is not None and upstream._environ_span_key in request.META:
@@ -44,6 +48,7 @@ def correct_django_status() -> None:
 
     upstream = sys.modules["opentelemetry.instrumentation.django.middleware.otel_middleware"]._DjangoMiddleware
     call_before(upstream, "process_response", remove_exception)
+    call_before(upstream, "process_response", hold)
     signals.got_request_exception.connect(store_exception, weak=False, dispatch_uid=__name__)
 
 
@@ -64,7 +69,9 @@ def correct_falcon_status(upstream: ModuleType) -> None:
         return process(*args[:2], True, *args[3:], **kwargs)
 
     def follow_stream(_middleware: Any, request: Any, response: Any, *_: Any, **__: Any) -> None:
-        response.stream = follow_generator(request.env.get(upstream._ENVIRON_SPAN_KEY), response.stream)
+        span = request.env.get(upstream._ENVIRON_SPAN_KEY)
+        response.stream = follow_generator(span, response.stream)
+        hold_span(span)
 
     wrap_function_wrapper(upstream, "_TraceMiddleware.process_response", pretend_resource)
     call_before(upstream, "_TraceMiddleware.process_response", remove_exception)

@@ -16,6 +16,7 @@ from wrapt import wrap_function_wrapper
 from spanhouse_instrumentation.errors import suppress_errors
 from spanhouse_instrumentation.frameworks.stream import follow_generator
 from spanhouse_instrumentation.lifecycle.caught_errors import remember_error
+from spanhouse_instrumentation.servers.late_errors import hold_span
 
 # A placeholder with a regular expression, such as `{year:\d{4}}`.
 _PLACEHOLDER = re.compile(r"\{(\w+):(?:[^{}]|\{[^{}]*\})*\}")
@@ -65,8 +66,10 @@ def trace_all_tweens(package: Any) -> None:
         start(request)
         response = handler(request)
         replace_error(request)
+        span = request.environ.get(upstream._ENVIRON_SPAN_KEY)
         if hasattr(response, "_app_iter"):  # the property would remove Content-Length
-            response._app_iter = follow_generator(request.environ.get(upstream._ENVIRON_SPAN_KEY), response._app_iter)
+            response._app_iter = follow_generator(span, response._app_iter)
+        hold_span(span)
         return response
 
     def put_first(list_tweens: Any, *_: Any) -> Any:

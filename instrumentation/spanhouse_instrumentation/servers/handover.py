@@ -6,7 +6,7 @@ import os
 from functools import cache, partial, wraps
 from typing import Any
 
-from opentelemetry.context import attach
+from opentelemetry.context import attach, get_current
 from opentelemetry.sdk.metrics import Histogram
 from opentelemetry.sdk.trace import Tracer
 from opentelemetry.trace import INVALID_SPAN, SpanKind, get_current_span, set_span_in_context
@@ -17,7 +17,8 @@ from spanhouse_instrumentation.libraries import loaded_instrumentations
 from spanhouse_instrumentation.otel_variables import disabled_names
 from spanhouse_instrumentation.own_providers import is_program_tracer, providers, reaches_us
 from spanhouse_instrumentation.sampling.tracer import OutcomeTracer
-from spanhouse_instrumentation.servers.request import Request, find_request
+from spanhouse_instrumentation.servers.late_errors import hold_measurement
+from spanhouse_instrumentation.servers.request import DURATION_METRIC, Request, find_request
 from spanhouse_instrumentation.servers.routes import ROUTERS, read_route
 
 # The methods through which a request reaches an instrumentation. Middleware has no name and is always on.
@@ -44,7 +45,7 @@ def watch_frameworks() -> None:
         when_imported(module, partial(call_after, name=method, hook=_store_route))
     _watch_server_spans(Tracer)
     _watch_server_spans(OutcomeTracer)
-    _count_once(Histogram)
+    count_requests_once()
 
 
 def _find_unclaimed_request() -> Request | None:
@@ -96,17 +97,23 @@ def _watch_server_spans(tracer_class: Any) -> None:
     tracer_class.start_span = start_span
 
 
-def _count_once(histogram_class: Any) -> None:
+@cache
+def count_requests_once() -> None:
     """Patch histograms, so that of nested instrumentations only the innermost, which knows the route, counts."""
+    histogram_class: Any = Histogram
     original = histogram_class.record
 
     @wraps(original)
-    def record(self: Any, *args: Any, **kwargs: Any) -> None:
-        if self.name == "http.server.request.duration" and (request := find_request()) and _is_ours(self):
+    def record(self: Any, amount: float, attributes: Any = None, context: Any = None) -> None:
+        if self.name != DURATION_METRIC or not _is_ours(self):
+            original(self, amount, attributes, context)
+            return
+        if request := find_request():
             request.histogram = request.histogram or self
             if request.histogram is not self:
                 return
-        original(self, *args, **kwargs)
+        context = context or get_current()
+        hold_measurement(lambda failure: original(self, amount, {**(attributes or {}), **failure}, context))
 
     histogram_class.record = record
 

@@ -23,13 +23,15 @@ from spanhouse_instrumentation.own_providers import get_meter, get_tracer
 from spanhouse_instrumentation.servers.attributes import is_excluded, read_attributes, read_headers
 from spanhouse_instrumentation.servers.routes import find_route_in_callers, read_route
 
+DURATION_METRIC = "http.server.request.duration"
+
 _NAME = "spanhouse_instrumentation.servers"
 _METRIC_KEYS = ("http.request.method", "network.protocol.version", "url.scheme")
 
 _current: ContextVar[Request | None] = ContextVar(_NAME, default=None)
 _tracer = get_tracer(_NAME)
 _durations = get_meter(_NAME).create_histogram(
-    "http.server.request.duration",
+    DURATION_METRIC,
     unit="s",
     description="Duration of HTTP server requests.",
     explicit_bucket_boundaries_advisory=HTTP_DURATION_HISTOGRAM_BUCKETS_NEW,
@@ -39,6 +41,14 @@ _durations = get_meter(_NAME).create_histogram(
 def find_request() -> Request | None:
     # Middleware can replace the trace context, and other threads inherit nothing else.
     return _current.get() or cast("Request | None", get_value(_NAME))
+
+
+def count_failure(environ: dict[str, Any], route: str, start_time: int, failure: dict[str, Any]) -> None:
+    """Record the duration of a WSGI request if it has failed. failure: the attributes that say how."""
+    if failure:
+        known = read_attributes(environ, "", {}) | {"http.route": route}
+        attributes = {key: known[key] for key in (*_METRIC_KEYS, "http.route") if known.get(key)}
+        _durations.record(max(time.time_ns() - start_time, 0) / 1e9, attributes | failure)
 
 
 @trace.Span.register

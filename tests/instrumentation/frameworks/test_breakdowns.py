@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from tests.instrumentation.environments import create_environment
-from tests.instrumentation.servers.traffic import REQUIREMENTS, serve
+from tests.instrumentation.servers.traffic import REQUIREMENTS, count_statuses, serve
 from tests.support.polling import eventually
 
 pytestmark = [pytest.mark.slow, pytest.mark.packaging]
@@ -45,6 +45,16 @@ def test_span_has_the_exception_that_has_failed_its_request(command, finds_jobs,
     with serve(programs, command, tmp_path, source=PROGRAMS, SPANHOUSE_OTEL_FIND_JOBS=finds_jobs) as client:
         assert {path: list_exceptions(client, path) for path in expected} == expected
     assert len(client.sink.spans) == len(expected)  # and no jobs
+
+
+def test_middleware_around_a_framework_fails_the_span_and_the_duration(tmp_path):
+    paths = [f"/{framework}/no/such/page?late" for framework in SERVERS[GUNICORN]]
+
+    with serve(create_environment(REQUIREMENTS), GUNICORN, tmp_path, source=PROGRAMS) as client:
+        assert [list_exceptions(client, path) for path in paths] == [(True, ["PermissionError"])] * len(paths)
+
+    assert {entry.attributes["http.response.status_code"] for entry in client.sink.spans} == {500}
+    assert count_statuses(client.sink) == {500: len(paths)}
 
 
 def test_empty_route_of_django_is_named_by_its_path(tmp_path):

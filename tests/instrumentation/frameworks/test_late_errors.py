@@ -1,5 +1,6 @@
 """A request that fails after its view has returned has one span, with the exception."""
 
+from collections import Counter
 from pathlib import Path
 
 import pytest
@@ -7,6 +8,7 @@ from opentelemetry.proto.trace.v1.trace_pb2 import Span
 
 from tests.demo.otlp_sink import otlp_sink
 from tests.instrumentation.running import environment, run
+from tests.instrumentation.servers.traffic import count_statuses
 
 pytestmark = pytest.mark.slow
 
@@ -14,12 +16,13 @@ PROGRAM = Path(__file__).with_name("programs") / "latecomers.py"
 
 
 def run_program(arguments, folder, **variables):
-    """Return the process and its server spans, in the order of the requests."""
+    """Return the process and its server spans, in the order of the requests. The metric must agree with them."""
     with otlp_sink() as sink:
         process = run(["python", *arguments], folder, environment(sink, SPANHOUSE_OTEL_EXIT_TIMEOUT="1m", **variables))
     assert process.returncode == 0, process.stderr
     assert "Failed to detach" not in process.stderr
     spans = [entry for entry in sink.spans if entry.span.kind == Span.SPAN_KIND_SERVER]
+    assert count_statuses(sink) == Counter(entry.attributes["http.response.status_code"] for entry in spans)
     return process, sorted(spans, key=lambda entry: entry.span.start_time_unix_nano)
 
 

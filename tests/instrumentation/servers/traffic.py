@@ -3,6 +3,7 @@
 import secrets
 import shlex
 import shutil
+from collections import Counter
 from contextlib import closing, contextmanager
 from http.client import HTTPConnection
 from pathlib import Path
@@ -16,6 +17,7 @@ from tests.support.ports import free_port
 
 REQUIREMENTS = Path(__file__).with_name("requirements.txt")
 PROGRAMS = Path(__file__).with_name("programs")
+DURATION_METRIC = "http.server.request.duration"
 PARENT_ID = "1234567890abcdef"
 
 
@@ -45,10 +47,26 @@ class Client:
         return server, [child.name for child in children if child.parent_span_id == server.span.span_id]
 
 
+def list_duration_points(sink):
+    """Return the last exported points of the process that has served the requests."""
+    for export in reversed(sink.metrics):
+        scopes = [scope for resource in export.resource_metrics for scope in resource.scope_metrics]
+        if metrics := [metric for scope in scopes for metric in scope.metrics if metric.name == DURATION_METRIC]:
+            return [point for metric in metrics for point in metric.histogram.data_points]
+    return []
+
+
 def count_requests(sink):
-    scopes = [scope for resource in sink.metrics[-1].resource_metrics for scope in resource.scope_metrics]
-    metrics = [metric for scope in scopes for metric in scope.metrics if metric.name == "http.server.request.duration"]
-    return sum(point.count for metric in metrics for point in metric.histogram.data_points)
+    return sum(point.count for point in list_duration_points(sink))
+
+
+def count_statuses(sink):
+    """Return the numbers of requests in the metric of durations, by their status code."""
+    counts = Counter()
+    for point in list_duration_points(sink):
+        (status,) = (pair.value.int_value for pair in point.attributes if pair.key == "http.response.status_code")
+        counts[status] += point.count
+    return counts
 
 
 @contextmanager

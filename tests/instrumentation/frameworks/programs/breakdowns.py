@@ -135,7 +135,10 @@ ASGI["django"] = django.core.asgi.get_asgi_application()
 
 
 def application(environ, start_response):
-    return WSGI[environ["PATH_INFO"].split("/")[1]](environ, start_response)
+    body = WSGI[environ["PATH_INFO"].split("/")[1]](environ, start_response)
+    if environ["QUERY_STRING"] == "late":
+        raise PermissionError("no audit log")
+    return body
 
 
 async def asgi(scope, receive, send):
