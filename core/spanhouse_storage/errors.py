@@ -116,6 +116,7 @@ DAMAGE_CODES = frozenset({32, 33, 39, 40, 74, 107, 117, 226, 228, 246, 271, 287,
 _QUOTED_CODE = re.compile(r"\bCode: (\d+)")
 _MENTIONED_PART = re.compile(rf"(?:\bpart '?|/)({part_names.PATTERN})\b")
 _MENTIONED_TABLE = re.compile(r" in table \w+\.(\w+)")
+_MUTATION_FAILED = 341
 _UNKNOWN_PART = 232
 _NOTHING_TO_KILL = 785
 _S3_ERROR = 499
@@ -137,8 +138,9 @@ def mentioned_parts(message: str) -> list[str]:
 
 
 def _damage_error(error: ClickHouseError) -> PartUnreadable | None:
-    is_damage = not DAMAGE_CODES.isdisjoint(map(int, _QUOTED_CODE.findall(str(error))))
-    if not (is_damage and (parts := mentioned_parts(str(error)))):
+    # Other messages can quote the text of users.
+    codes = map(int, _QUOTED_CODE.findall(str(error))) if code_of(error) == _MUTATION_FAILED else [code_of(error)]
+    if DAMAGE_CODES.isdisjoint(codes) or not (parts := mentioned_parts(str(error))):
         return None
     return PartUnreadable(parts, table[1] if (table := _MENTIONED_TABLE.search(str(error))) else "")
 

@@ -176,6 +176,7 @@ def test_common_statements_work(service, tenant, select, statement, rows):
         ("SELECT * FORM spans", "^Syntax error.*position"),
         ("SELECT name, count() FROM spans", "name.* is not under aggregate function and not in GROUP BY"),
         ("SELECT toInt32('seven')", "^Cannot parse string 'seven' as Int32"),
+        ("SELECT throwIf(1, 'Code: 33 in part 20260101_1_1_0')", "^Code: 33 in part 20260101_1_1_0"),
         ("SELECT * FROM traces", "^there is no table 'traces'; the tables are spans, logs and metrics$"),
         ("SELECT count() FROM spans GROUP BY name WITH TOTALS", "WITH ROLLUP"),
     ],
