@@ -167,5 +167,19 @@ def test_log_records_are_exported_as_they_were_sent(service, tenant, export):
     }
 
 
+def test_exported_line_of_json_is_stored_again_as_the_same_record(service, tenant, read_parquet, export):
+    trace = span()
+    line = f'{{"level":"warn","msg":"low","trace_id":"{trace.trace_id.hex()}","span_id":"{trace.span_id.hex()}","n":7}}'
+    store_logs(service.store, logs_request({"cart": [record(line, at=START)]}), tenant=tenant)
+    (exported,) = items_in(export(signal="logs", format="otlp"), "logs")
+
+    again = record(exported["body"]["stringValue"], at=START, span=trace)
+    store_logs(service.store, logs_request({"cart": [again]}), tenant=tenant)
+
+    assert (exported["traceId"], exported["spanId"]) == (trace.trace_id.hex(), trace.span_id.hex())
+    assert items_in(export(signal="logs", format="otlp"), "logs") == [exported, exported]
+    assert read_parquet("DISTINCT attributes", signal="logs") == [({"n": "7"},)]
+
+
 def test_response_says_that_a_part_of_the_range_has_expired(export):
     assert "expired" in export(**{"from": "now-30d"}).headers["Warning"]
