@@ -29,7 +29,7 @@ _CODEC = "ZSTD(1)"
 MAX_READ_ROWS = 300_000
 _GRANULE_ROWS = 8192
 _MAX_CLASSES = 1000
-_SAMPLED_ROWS, _ADJACENT_ROWS = 100_000, 2048
+_SAMPLED_ROWS = 100_000
 # Limits for the sample of one class.
 _SAMPLED_PIECES, _PIECE_BYTES, _SAMPLE_BYTES = 500, 4096, 65_536
 
@@ -88,7 +88,7 @@ LABELS = frozenset(label for layout in _LAYOUTS.values() for label in layout.tex
 
 @dataclass(frozen=True, slots=True)
 class RunSample:
-    """Runs of adjacent rows from the whole range, between which ClickHouse reads no texts.
+    """Granules from the whole range. ClickHouse reads no texts between them, and has compressed each as a whole.
 
     weight: how many rows each of them stands for.
     """
@@ -104,13 +104,16 @@ class RunSample:
 
 async def plan_sample(reader: Reader, subject: Subject, rows: SpanFilter) -> RunSample | None:
     """Return a sample of some rows, or None if all can be read."""
+    return await _find_runs(reader, subject.table, rows, MAX_READ_ROWS)
 
+
+async def _find_runs(reader: Reader, table: str, rows: SpanFilter, max_rows: int) -> RunSample | None:
     async def count(condition: str) -> int:
-        (row,) = await reader.rows(f"SELECT count() AS n FROM {subject.table} WHERE {condition}", rows.parameters)
+        (row,) = await reader.rows(f"SELECT count() AS n FROM {table} WHERE {condition}", rows.parameters)
         return int(row["n"])
 
     all_rows = await count(rows.sql)
-    if (one_in := 1 + all_rows // MAX_READ_ROWS) == 1:
+    if (one_in := 1 + all_rows // max_rows) == 1:
         return None
     # The hash of the part's name keeps its first rows from counting in each small part.
     condition = f"(intDiv(_part_offset, {_GRANULE_ROWS}) + toUInt16(cityHash64(_part))) % {one_in} = 0"
@@ -149,11 +152,10 @@ class Pieces:
 
     async def measure(self, reader: Reader, rows: SpanFilter, all_rows: SpanFilter, spill: Settings) -> dict[str, Any]:
         """Return the parameters of `size`. all_rows: those of the same time, since services share the ids of traces."""
-        (count,) = await reader.rows(f"SELECT count() AS n FROM {self._table} WHERE {rows.sql}", rows.parameters)
-        sample = f"intDiv(_part_offset, {_ADJACENT_ROWS}) % {{one_in:UInt32}} = 0 AND ({rows.sql})"
-        bound = rows.parameters | {"one_in": 1 + count["n"] // _SAMPLED_ROWS}
-        (texts,) = await reader.rows(self._texts_sql(sample), bound)
-        classes = await reader.rows_with(spill, self._classes_sql(sample), bound)
+        runs = await _find_runs(reader, self._table, rows, _SAMPLED_ROWS)
+        sample = f"{runs.condition} AND ({rows.sql})" if runs else rows.sql
+        (texts,) = await reader.rows(self._texts_sql(sample), rows.parameters)
+        classes = await reader.rows_with(spill, self._classes_sql(sample), rows.parameters)
         (columns,) = await reader.rows(self._columns_sql(all_rows.sql), all_rows.parameters)
         if not classes or not texts["text_bytes"]:
             return {"classes": [0], "shares": [0.0], "mean_share": 0.0, "attribute_bytes": 0.0, "column_bytes": 0.0}
@@ -190,19 +192,25 @@ FROM {self._table} WHERE {condition}
     def _classes_sql(self, condition: str) -> str:
         """Return the query for the shares of their length that the largest classes take as text, and in indexes.
 
-        A sample consists of adjacent pieces, because these repeat each other as on disk. As a window function, the
+        A sample consists of adjacent pieces, because these repeat each other as on disk. Only what its second half adds
+        counts, because a block on disk is much longer, and stores the common text once. As a window function, the
         compression needs one buffer, instead of one for each class.
         """
+
+        def compress(text: str) -> str:
+            return f"length({text}) / estimateCompressionRatio('{_CODEC}')({text}) OVER (PARTITION BY class_hash)"
+
         occurrences = f"arrayEnumerateUniq({self._layout.indexed})"
         unrepeated = f"countEqual({occurrences}, 1) - countEqual({occurrences}, 2)"  # other rows have the others too
         return f"""
 SELECT class_hash, length_sum,
     {self._layout.entry_bytes} * ({unrepeated}) / length(sample_text) AS index_share,
-    1 / estimateCompressionRatio('{_CODEC}')(sample_text) OVER (PARTITION BY class_hash) AS text_share
+    greatest(1, {compress("sample_text")} - {compress("first_half")}) / length(first_half) AS text_share
 FROM (
     SELECT {self._class} AS class_hash, sum({self._length}) AS length_sum,
         groupArray({_SAMPLED_PIECES})(left({self._text}, {_PIECE_BYTES})) AS sampled,
-        concat(left(arrayStringConcat(sampled, {_SEPARATOR}), {_SAMPLE_BYTES}), {_SEPARATOR}) AS sample_text
+        concat(left(arrayStringConcat(sampled, {_SEPARATOR}), {_SAMPLE_BYTES}), {_SEPARATOR}) AS sample_text,
+        left(sample_text, intDiv(length(sample_text) + 1, 2)) AS first_half
     FROM {self._table}{self.join} WHERE {condition}
     GROUP BY class_hash ORDER BY length_sum DESC LIMIT {_MAX_CLASSES})
 """
