@@ -15,6 +15,7 @@ logger = logging.getLogger("spanhouse")
 
 _ADDRESS_WITH_PORT = re.compile(r"\[(.*)\](?::\d+)?|([\d.]+):\d+")
 _DEFAULT_PORT = re.compile(r":(80|443)$")
+_PROXY_HEADERS = ("forwarded", "via", "x-real-ip")
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,6 +31,7 @@ class Origin:
     peer: str | None
     is_tls: bool = False
     certificate: str | None = None
+    http_version: str = "1.1"
 
     @property
     def is_from_proxy(self) -> bool:
@@ -86,14 +88,19 @@ class Origin:
         """Why the request does not count as one of the user of this machine, or None if it does."""
         if self._is_forwarded:
             return "the request came through a proxy"
+        if self.http_version == "1.0":  # nginx uses it by default, adds no header, and rewrites Host
+            return "the request has the version HTTP/1.0, as if it came through a proxy"
         if self.is_from_foreign_page:
             return "the request came from a web page of another origin"
         if not self.is_from_loopback:
             return "the request came from another machine, or from outside of the container"
         # Any other name could be that of a proxy, or of a web page that has pointed it to this machine.
-        name = self.host[1:].partition("]")[0] if self.host.startswith("[") else self.host.partition(":")[0]
-        if self.peer is not None and not (f".{name}".endswith(".localhost") or _is_loopback(name)):
+        if self.peer is not None and not _names_this_machine(self.host):
             return "the request does not name this server as localhost or by a loopback address"
+        # A browser names the address of its page, also if a proxy then rewrites Host.
+        page_host = self.headers.get("origin", "").lower().partition("://")[2]
+        if page_host and not _names_this_machine(page_host):
+            return "the request came through a proxy, from a page that is not on localhost"
         return None
 
     def proxy_header(self, name: str) -> str:
@@ -106,7 +113,7 @@ class Origin:
 
     @property
     def _is_forwarded(self) -> bool:
-        return any(name in ("forwarded", "x-real-ip") or name.startswith("x-forwarded-") for name in self.headers)
+        return any(name in _PROXY_HEADERS or name.startswith("x-forwarded-") for name in self.headers)
 
     def _names(self, host: str) -> bool:
         return _DEFAULT_PORT.sub("", host.lower()) == _DEFAULT_PORT.sub("", self.host)
@@ -126,6 +133,12 @@ def _parse_address(text: str) -> IPv4Address | IPv6Address | None:
     except ValueError:
         return None
     return getattr(address, "ipv4_mapped", None) or address
+
+
+def _names_this_machine(host: str) -> bool:
+    """Return whether a host, which may have a port, is localhost or a loopback address."""
+    name = host[1:].partition("]")[0] if host.startswith("[") else host.partition(":")[0]
+    return f".{name}".endswith(".localhost") or _is_loopback(name)
 
 
 def _is_loopback(text: str) -> bool:

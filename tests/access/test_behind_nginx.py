@@ -142,3 +142,23 @@ def test_requests_of_grafanas_data_sources_need_only_a_token(site, browser):
     eventually(lambda: browser.get("/api/services", auth=("", token)).json()["data"] == ["till"])
     manage(site.server, "tokens revoke grafana")
     assert statuses(auth=("grafana", token)) == statuses() == {401}
+
+
+def test_users_of_a_proxy_without_forwarding_headers_change_nothing(tmp_path):
+    port = free_port()
+    browser = {"Origin": "https://traces.example.org", "Sec-Fetch-Site": "same-origin"}
+    with server_with(tmp_path, "{}", "--no-local-agent") as server:
+        block = f"""server {{
+            listen 127.0.0.1:{port};
+            location /old/ {{ proxy_pass {server.url}/; proxy_http_version 1.0; }}
+            location /new/ {{ proxy_pass {server.url}/; proxy_http_version 1.1; }}
+        }}"""
+
+        def save(url, headers=None):
+            return httpx2.post(f"{url}/api/v1/dashboards", json={"name": "Own"}, headers=headers)
+
+        with nginx_with(tmp_path, block, port):
+            answers = [save(f"http://127.0.0.1:{port}/old"), save(f"http://127.0.0.1:{port}/new", browser)]
+        assert [answer.status_code for answer in answers] == [403, 403]
+        assert all("through a proxy" in answer.json()["detail"] for answer in answers)
+        assert save(server.url).status_code == 200

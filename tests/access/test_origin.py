@@ -41,6 +41,21 @@ def test_page_of_another_origin_is_foreign(headers, is_foreign):
 
 
 @pytest.mark.parametrize(
+    ("headers", "is_local"),
+    [
+        ({}, True),
+        ({"sec-fetch-site": "same-origin", "origin": "http://localhost:8080"}, True),
+        ({"sec-fetch-site": "same-origin", "origin": "http://[::1]:3000"}, True),
+        ({"sec-fetch-site": "same-origin", "origin": "https://behind.example.org"}, False),
+        ({"origin": "https://traces.example.org"}, False),
+        ({"via": "1.1 proxy"}, False),
+    ],
+)
+def test_request_with_a_sign_of_a_proxy_is_not_local(headers, is_local):
+    assert (origin(CONFIG, headers).why_not_local is None) == is_local
+
+
+@pytest.mark.parametrize(
     ("headers", "peer", "name"),
     [
         ({}, "127.0.0.1", "spanhouse_session_8080"),

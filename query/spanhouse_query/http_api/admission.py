@@ -177,6 +177,7 @@ def origin_of(access: AccessControl, request: Request) -> Origin:
         request.client.host if request.client else None,
         is_tls=request.scope.get("scheme") == "https",
         certificate=request.scope.get("state", {}).get(CLIENT_CERTIFICATE),
+        http_version=request.scope.get("http_version", "1.1"),
     )
 
 
