@@ -11,13 +11,17 @@ import time
 from collections.abc import Mapping
 from contextlib import suppress
 from email.utils import mktime_tz, parsedate_tz
+from functools import cache
 from typing import NamedTuple
 from urllib.parse import unquote
+
+from publicsuffixlist import PublicSuffixList
 
 from spanhouse_agent.checks.targets import parse_address
 
 _PAIR = re.compile(r"([^\x00-\x20\x7f=]+) *=([^\x00-\x1f\x7f]*)")
 _SECURE_HOSTS = ("localhost", "127.0.0.1", "::1")
+_load_public_suffixes = cache(PublicSuffixList)  # few checks need it
 
 
 class _Cookie(NamedTuple):
@@ -61,7 +65,8 @@ class CookieJar:
 
 
 def _is_subdomain(host: str, domain: str) -> bool:
-    return "." in domain and host.endswith(f".{domain}") and not parse_address(host)
+    """Return whether a host shares the cookies of a domain. Nobody owns one such as `com` or `co.uk`."""
+    return host.endswith(f".{domain}") and not parse_address(host) and _load_public_suffixes().is_private(domain)
 
 
 def _has_expired(attributes: Mapping[str, str]) -> bool:
