@@ -24,7 +24,7 @@ MAX_ADDRESS_BYTES = 256  # of a text with addresses; senders choose it, and it i
 _CACHE_SIZE = 32_768
 _CHECKED_NETWORKS = 10_000
 # It leaves out ports, brackets, prefix lengths, and the `::ffff:` before an IPv4 address, also with its zeros.
-_ADDRESS = re.compile(
+ADDRESS = re.compile(
     rb"(?<![\w.])(?:\d{1,3}\.){3}\d{1,3}(?![\w.])|(?<![\w:])(?!0000)[0-9a-f]{4}(?::[0-9a-f]{0,4}){2,7}", re.IGNORECASE
 )
 _COUNTRY_CODE = re.compile("(?!ZZ)[A-Z]{2}")  # DB-IP writes ZZ for reserved networks
@@ -64,7 +64,7 @@ class GeoFile(ReloadableFile):
 
 
 def _locate_first(look_up: Locate, text: bytes) -> Location:
-    locations = map(look_up, _ADDRESS.findall(text))
+    locations = map(look_up, ADDRESS.findall(text))
     return next(filter(None, locations), b"")
 
 

@@ -106,10 +106,15 @@ class Censor:
         if key is None and (removed := self._removed[earlier_removals:]):
             texts = select_texts(removed)
             for index, (name, member) in enumerate(members):
-                if name in MESSAGE_KEYS and isinstance(member, str) and mask_repeats(member, texts) != member:
-                    # `scrub` comes first, because it would not recognize an address with a mask in it.
-                    members[index] = name, mask_repeats(self.scalar(member, self.rules.scrubbing), texts)
+                if name in MESSAGE_KEYS and isinstance(member, str):
+                    members[index] = name, self._without_repeats(member, texts)
         return Members(members)
+
+    def _without_repeats(self, message: str, texts: list[str]) -> str:
+        if mask_repeats(message, texts) == message:
+            return message
+        # `scrub` comes first, because it would not recognize an address with a mask in it.
+        return mask_repeats(self.scalar(message, self.rules.scrubbing), texts)
 
     def _line(self, text: Any, depth: int) -> Any:
         if isinstance(text, bytes):
@@ -134,7 +139,10 @@ class Censor:
     def _pairs(self, text: str, depth: int, *, in_body: bool) -> str:
         if not self.rules.has_member_rules:
             return text
+        earlier_removals = len(self._removed)
         text = change_pairs(text, partial(self._find_change, depth, in_body), removes=in_body)
+        if in_body:
+            text = self._without_repeats(text, select_texts(self._removed[earlier_removals:]))
         # The queries in the lines of an access log are what it is read for. `scrub` finds the secrets among them.
         if "?" not in text or (in_body and (" " in text or not text.startswith(("/", "http")))):
             return text
@@ -151,6 +159,8 @@ class Censor:
             return None
 
         def change(value: Any) -> Any:
+            if in_body and masks_repeats(name, steps) and not is_impersonal(value):
+                self._removed.append(value)
             if self.drops(steps, value):
                 return None
             if not in_body:

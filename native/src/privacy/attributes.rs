@@ -30,7 +30,10 @@ impl Rewrite<'_, '_> {
             return Ok(());
         }
         if owner == Owner::Record && steps[0].masks_repeats {
-            self.note_removed(&value.text());
+            match value {
+                Value::Array(_) => self.removed.push(Vec::new()), // Python reads its items
+                _ => self.note_removed(&value.text()),
+            }
         }
         if self.may_change_pairs(&steps, value)? {
             return self.ask_python_for_attribute(number, attribute, owner);

@@ -19,11 +19,16 @@ pub fn may_repeat(text: &[u8], removed: &[Vec<u8>]) -> bool {
 }
 
 impl Rewrite<'_, '_> {
-    /// Remembers a value if `repeats.py` would search messages for it.
+    /// Remembers a value if `repeats.py` would search messages for it, and the start of each address that it may have.
     pub fn note_removed(&mut self, value: &[u8]) {
-        if (4..=256).contains(&value.len()) {
-            self.removed.push(value.to_vec());
+        if !(4..=256).contains(&value.len()) {
+            return;
         }
+        let ipv4 = value.split(|&byte| !byte.is_ascii_digit() && byte != b'.');
+        let ipv4 = ipv4.filter(|run| (7..value.len()).contains(&run.len()) && run.contains(&b'.'));
+        let ipv6 = value.split(|&byte| !byte.is_ascii_hexdigit() && byte != b':');
+        let ipv6 = ipv6.filter_map(|run| run.get(..5).filter(|start| start.ends_with(b":")));
+        self.removed.extend([value].into_iter().chain(ipv4).chain(ipv6).map(<[u8]>::to_vec));
     }
 
     /// Writes a body that is a line of JSON after the rules for its members, and returns whether it could.
@@ -109,6 +114,7 @@ impl Search<'_, '_, '_> {
                 result.map_err(|error| self.error = Err(error)).ok()?;
             }
             if steps[0].masks_repeats {
+                (is_text || !value.starts_with(b"[")).then_some(())?;
                 self.rewrite.note_removed(&value);
             }
         } else {

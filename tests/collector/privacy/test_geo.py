@@ -106,6 +106,12 @@ def test_each_span_and_event_has_its_own_location(create_policy):
         ('{"msg": "from 192.0.2.1", "proxy": "192.0.2.1"}', {}, '{"msg":"from ***"}'),
         ('{"proxy": ["192.0.2.1"]}', {}, "{}"),
         ("client_address=192.0.2.1:443 status=200", {}, "status=200"),
+        ("login from 192.0.2.1", {"proxy": "192.0.2.1:443"}, "login from ***"),
+        ("from 2001:db8::1 via 10.0.0.1", {"proxy": "192.0.2.1, [2001:db8::1]:443, 10.0.0.1"}, "from *** via ***"),
+        ("login from 192.0.2.1", {"proxy": ["10.0.0.1", "192.0.2.1:443"]}, "login from ***"),
+        ('{"msg": "from 192.0.2.1", "proxy": "192.0.2.1:443"}', {}, '{"msg":"from ***"}'),
+        ('{"msg": "from 192.0.2.1", "proxy": ["192.0.2.1"]}', {}, '{"msg":"from ***"}'),
+        ('proxy=192.0.2.1:443 msg="from 192.0.2.1"', {}, 'msg="from ***"'),
     ],
 )
 def test_log_record_gets_the_location(create_policy, body, attributes, expected):
@@ -113,6 +119,13 @@ def test_log_record_gets_the_location(create_policy, body, attributes, expected)
     result = rewrite(create_policy().configured_rewriter("shop"), LOGS, logs)
     (stored,) = result.resource_logs[0].scope_logs[0].log_records
     assert (decode(stored.body), decode_attributes(stored.attributes)) == (expected, BAVARIA)
+
+
+@pytest.mark.parametrize("action", ["drop", "mask"])
+def test_message_loses_the_items_of_a_hidden_list(create_policy, action):
+    records = [record("for ann-b", attributes={"to": ["ann-b"]}), record('{"msg": "for ann-b", "to": ["ann-b"]}')]
+    rewriter = create_policy(f"- {action}: to").configured_rewriter("shop")
+    assert b"ann-b" not in rewrite(rewriter, LOGS, logs_request({"web": records})).SerializeToString()
 
 
 def test_points_of_a_region_are_added(create_policy):
