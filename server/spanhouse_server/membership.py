@@ -36,10 +36,11 @@ class Membership:
     ) -> None:
         if settings.member is None or settings.members_key_file is None:
             raise ConfigurationError("set member, members and members_key_file")
+        self.key = _read_key(settings.members_key_file)
         self.group = Group(
             settings.member,
             dict(settings.members),
-            _read_key(settings.members_key_file),
+            self.key,
             settings.data_dir,
             registry,
             is_witness=is_witness,

@@ -70,6 +70,7 @@ from spanhouse_server.maintenance.maintenance import Maintenance
 from spanhouse_server.monitor_service import MonitorService
 from spanhouse_server.open_pages import OpenPageMiddleware
 from spanhouse_server.privacy import endpoints as privacy_api
+from spanhouse_server.privacy.common_key import StoreKey, derive_group_key
 from spanhouse_server.privacy.shared_rules import SharedRules
 from spanhouse_server.process_tuning import freeze_imports, raise_file_limit, switch_threads_sooner, tune_allocator
 from spanhouse_server.promotion import create_move, run_move, settings_at_start
@@ -177,6 +178,7 @@ class Server:
         self._start_access_control()
         self._stack.push_async_callback(self._http_servers.stop)  # after the parts below, before those above
         await self._start_monitors()
+        await self._share_privacy_key()
         await self._follow_saved_rules()
         await self._start_collector()
         await self._start_alerting()
@@ -278,6 +280,17 @@ class Server:
         )
         await self._monitors.start()
 
+    async def _share_privacy_key(self) -> None:
+        policy = self._files.privacy
+        if policy.key:
+            return
+        if self._membership:
+            policy.common_key = derive_group_key(self._membership.key)
+        else:
+            store_key = StoreKey(self._store, policy)
+            await store_key.load()
+            self._tasks.start(store_key.follow(), "privacy-key")
+
     async def _follow_saved_rules(self) -> None:
         """Read the privacy rules that admins have saved. Without them, the collector must not start."""
         if self._role.collects:
@@ -332,7 +345,6 @@ class Server:
     async def _start_alerting(self) -> None:
         if self._alerting_files is None:
             return
-        is_only_server = self._settings.embedded and self._group is None
         options = AlertingOptions(
             configuration=self._alerting_files,
             query=self._query_config(),
@@ -340,7 +352,7 @@ class Server:
             catch_up=self._collector.store_recent_data if self._collector else None,
             priority=self._priority,
             member=self._group,
-            censor=partial(censor_alert, self._files.privacy, is_only_server=is_only_server),
+            censor=partial(censor_alert, self._files.privacy),
             group_configuration=self._monitors.group_configuration,
             receiver_targets=Targets(self._settings.receiver_targets, allows_private=self._settings.access == "open"),
         )

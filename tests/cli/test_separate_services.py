@@ -2,9 +2,11 @@ import json
 import re
 import secrets
 import signal
+import time
 from contextlib import contextmanager
 
 import pytest
+from spanhouse_collector.privacy.actions import create_hash
 
 from tests.cli.readiness import is_ready
 from tests.support.command import (
@@ -15,10 +17,11 @@ from tests.support.command import (
     running_command,
     running_server,
 )
+from tests.support.metrics import gauge, metrics_request, number
 from tests.support.polling import eventually
 from tests.support.ports import free_port
+from tests.support.spans import key_values, span
 from tests.support.spans import request as export_request
-from tests.support.spans import span
 
 
 @pytest.fixture
@@ -129,3 +132,24 @@ def running_query_service(log, address, *arguments):
 def fetch_trace(address, trace_id):
     status, body = http_request(address, "GET", f"/api/v1/traces/{trace_id}", headers={"Accept": "application/json"})
     return json.loads(body) if status == 200 else None
+
+
+def test_collectors_of_a_store_give_a_masked_label_the_same_keyed_suffix(store_flags, tmp_path):
+    point = number(1, at=time.time_ns())
+    point.attributes.extend(key_values({"dsn": "mysql://al:winter@db"}))
+    without_key = create_hash(b"")("mysql://al:winter@db")
+    flags = [*store_flags, "--no-local-agent", "--no-alerting", "--metrics-segment-age=200ms"]
+    with (
+        running_server("up", tmp_path / "first", *flags) as first,
+        running_server("collector", tmp_path / "second", *store_flags, "--metrics-segment-age=200ms") as second,
+    ):
+        for server, name in ((first, "of_first"), (second, "of_second")):
+            server.export(metrics_request({"shop": [gauge(name, point)]}))
+
+        def list_labels():
+            series = first.get_json("/prometheus/api/v1/query", query='{dsn!=""}')["data"]["result"]
+            return [item["metric"]["dsn"] for item in series] if len(series) == 2 else None
+
+        (label,) = set(eventually(list_labels))
+    assert label.startswith("mysql://al:[password]@db~")
+    assert not label.endswith(without_key)

@@ -155,7 +155,7 @@ def test_credentials_are_in_no_file_table_backup_or_answer(tmp_path):
     assert any(b"[token]" in content for content in read_files(data_dir / "log").values())
     responses = b"".join(response for sender in senders for response in sender.responses)
     assert find_credentials(read_files(tmp_path) | {"responses": responses}) == {}
-    assert not (data_dir / "privacy-suffix.key").exists()
+    assert (data_dir / "privacy-suffix.key").exists()  # without a key, the suffix of a label would confirm a guess
 
     with running_server("up", data_dir, "--no-local-agent") as server:
         eventually(lambda: is_log_empty(server))

@@ -18,20 +18,18 @@ type Texts = Mapping[str, str]
 
 
 def censor_alert(
-    policy: PrivacyPolicy, tenant: str, labels: Texts, annotations: Texts, url: str, *, is_only_server: bool = True
+    policy: PrivacyPolicy, tenant: str, labels: Texts, annotations: Texts, url: str
 ) -> tuple[Texts, Texts, str]:
     """Return the labels, annotations and generator URL of an alert after a tenant's rules for attributes."""
     if not (steps := policy.steps(tenant)):
         return labels, annotations, url
-    # All servers that can receive an alert must give it the same labels, so they cannot each use a random key.
-    has_own_key = is_only_server and policy.rewriters(tenant)
-    key = policy.suffix_key.read() if has_own_key or policy.key else b""
-    censors = [step if isinstance(step, CredentialMask) else MessageCensor(step.rules, key) for step in steps]
+    key = policy.common_key  # all servers that can receive an alert must give it the same labels
+    censors = [step if isinstance(step, CredentialMask) else MessageCensor(step.rules, key.read()) for step in steps]
     new_labels = _censor(censors, labels)
     new_labels |= {name: policy.scrub(tenant, labels[name]) for name in _ROUTING_LABELS if name in labels}
     if new_labels != labels:
         # Labels identify an alert. If those of two became equal, the end of one would resolve the other.
-        new_labels[_ID_LABEL] = create_hash(key)(json.dumps(sorted(labels.items())))
+        new_labels[_ID_LABEL] = create_hash(key.read())(json.dumps(sorted(labels.items())))
     # The templates of annotations usually repeat the values of labels.
     removed = select_texts(value for name, value in labels.items() if new_labels.get(name) != value)
     new_annotations = {name: mask_repeats(text, removed) for name, text in _censor(censors, annotations).items()}

@@ -23,6 +23,7 @@ from spanhouse_collector.privacy.messages import NODE_KEYS, read_value, write_va
 from spanhouse_collector.privacy.rewriting import Rewritten
 from spanhouse_collector.privacy.rules import CHECK_KEYS, Hits, Rules
 from spanhouse_collector.privacy.schema import list_fields
+from spanhouse_collector.privacy.suffix_key import SuffixKey
 from spanhouse_collector.privacy.values import COLOR, Members
 from spanhouse_collector.signals import METRICS, OtlpSignal
 
@@ -36,12 +37,12 @@ _HASH = re.compile("[0-9a-f]{16}")
 class CredentialMask:
     """Masks credentials. Thread-safe.
 
-    key: of the suffixes that keep series apart, which is empty unless all collectors have it.
+    key: of the suffixes that keep series apart.
     rules: those that have been applied before, whose hashes stay. covers: selects attributes and texts by name.
     """
 
-    def __init__(self, key: bytes, rules: Sequence[Rules] = (), covers: Callable[[str], bool] = bool) -> None:
-        self._hash = create_hash(key)
+    def __init__(self, key: SuffixKey, rules: Sequence[Rules] = (), covers: Callable[[str], bool] = bool) -> None:
+        self._key = key
         self._rules = rules
         self._covers = covers
         self._mask_short_field = lru_cache(maxsize=1024)(self._mask_field)  # most statements and labels are repeated
@@ -77,7 +78,7 @@ class CredentialMask:
         result = self._value("k8s.secret" if is_label and key == "secret" else key, value)
         if not (is_label or key in NODE_KEYS) or result is value or result == value:
             return result
-        suffix = f"~{self._hash(value)}"
+        suffix = f"~{create_hash(self._key.read())(value)}"
         if isinstance(result, Members):
             return Members((*result, ("~", suffix)))
         if isinstance(result, list):

@@ -41,7 +41,12 @@ def read_key(path: Path) -> bytes:
 
 
 class PrivacyPolicy(ReloadableFile):
-    """The rules in force. key: for the action `hash`. The constructor raises InvalidFile."""
+    """The rules in force. The constructor raises InvalidFile.
+
+    key: for the action `hash`.
+    suffix_key: for the texts that rules change. It never enters the store.
+    common_key: for masked credentials and received alerts. Processes that work together replace it with a shared one.
+    """
 
     def __init__(
         self,
@@ -56,7 +61,7 @@ class PrivacyPolicy(ReloadableFile):
         self.key = key
         self.geo_file = geo_file
         self.masks_credentials = masks_credentials
-        self.suffix_key = SuffixKey(key, suffix_key_path)
+        self.suffix_key = self.common_key = SuffixKey(key, suffix_key_path)
         preset = parse_rules(_read(_STRICT), "strict", None) if is_strict else []
         self._preset = [replace(rule, is_preset=True) for rule in preset]
         self._saved: dict[str, Rewriter] = {}
@@ -79,7 +84,7 @@ class PrivacyPolicy(ReloadableFile):
     def steps(self, tenant: str, *, is_metrics: bool = False) -> Sequence[Rewriter | CredentialMask]:
         """Return all that changes a tenant's data, in order: its rules, and the masking of credentials."""
         rewriters = self.rewriters(tenant, is_metrics=is_metrics)
-        return _add_credential_masks(tuple(rewriters), self.key or b"") if self.masks_credentials else rewriters
+        return _add_credential_masks(tuple(rewriters), self.common_key) if self.masks_credentials else rewriters
 
     def scrub(self, tenant: str, text: str) -> str:
         """Replace the credentials in a text, and other secrets if a tenant has a rule with `scrub`."""
@@ -128,7 +133,7 @@ class PrivacyPolicy(ReloadableFile):
 
 
 @lru_cache(maxsize=64)
-def _add_credential_masks(rewriters: tuple[Rewriter, ...], key: bytes) -> tuple[Rewriter | CredentialMask, ...]:
+def _add_credential_masks(rewriters: tuple[Rewriter, ...], key: SuffixKey) -> tuple[Rewriter | CredentialMask, ...]:
     """Mask credentials last, so that conditions and hashes get them as sent. But `truncate` could disguise them."""
     rule_lists = [rewriter.rules for rewriter in rewriters]
     steps: tuple[Rewriter | CredentialMask, ...] = (*rewriters, CredentialMask(key, rule_lists))

@@ -16,7 +16,7 @@ class SuffixKey:
         self._lock = threading.Lock()
 
     def read(self) -> bytes:
-        """Return the key, which is created when rules first need it. Raises OSError."""
+        """Return the key, which is created when it is first needed. Raises OSError."""
         with self._lock:
             if not self._key and self._path and self._path.exists():
                 self._key = self._path.read_bytes().strip()

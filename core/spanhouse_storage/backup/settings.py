@@ -12,6 +12,9 @@ from spanhouse_storage.rows import ColumnTypes, insert_rows, select_rows
 from spanhouse_storage.secret_keys import SECRET_COLUMNS, SecretKeys
 from spanhouse_storage.tables import SETTINGS
 
+KEY_DOCUMENT = "privacy key"
+"""The kind of a document that each store creates for itself, and which is therefore no setting."""
+
 # The table also has alerts, acknowledgements and earlier versions, which include replaced secrets.
 _ALERTING = """
 SELECT * EXCEPT retired FROM alert_acts
@@ -26,6 +29,8 @@ async def read_settings(pool: QueryPool) -> SettingRows:
     """Return the current rows by table. An earlier schema may lack tables."""
     tables = await read_tables(pool)
     queries = {name: f"SELECT * FROM {table.merged}" for name, table in tables.items()} | {"alert_acts": _ALERTING}
+    if "documents" in queries:
+        queries["documents"] += f" WHERE kind != '{KEY_DOCUMENT}'"
     return {name: await select_rows(pool, queries[name], may_be_large=True) for name in SETTINGS if name in tables}
 
 

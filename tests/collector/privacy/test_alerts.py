@@ -2,6 +2,7 @@ import pytest
 from spanhouse_collector.privacy.alerts import censor_alert
 from spanhouse_collector.privacy.parser import parse_rules
 from spanhouse_collector.privacy.policy import PrivacyPolicy
+from spanhouse_collector.privacy.suffix_key import SuffixKey
 
 
 @pytest.fixture(scope="module")
@@ -23,8 +24,10 @@ def test_alerts_are_equal_only_if_they_were_sent_with_equal_labels(strict):
 
 def test_several_servers_give_an_alert_the_same_labels(strict):
     alert = {"user_id": "1", "instance": "ada@example.com"}, {}, ""
-    result = censor_alert(strict, "shop", *alert, is_only_server=False)
-    assert censor_alert(PrivacyPolicy(is_strict=True), "shop", *alert, is_only_server=False) == result
+    first, second = PrivacyPolicy(is_strict=True), PrivacyPolicy(is_strict=True)
+    first.common_key = second.common_key = SuffixKey()
+    result = censor_alert(first, "shop", *alert)
+    assert censor_alert(second, "shop", *alert) == result
     assert censor_alert(strict, "shop", *alert) != result
 
 

@@ -5,6 +5,7 @@ import json
 import pytest
 from spanhouse_collector.privacy.alerts import censor_alert
 from spanhouse_collector.privacy.policy import PrivacyPolicy
+from spanhouse_collector.privacy.suffix_key import SuffixKey
 from spanhouse_collector.signals import METRICS, TRACES
 
 from tests.collector.privacy.credential_texts import (
@@ -165,18 +166,21 @@ def test_unusual_encodings_hide_nothing(mask):
     assert (b"winter" in result, decode_attributes(span.attributes)) == (False, {"password": "[token]"})
 
 
-def test_series_stay_apart_and_are_equal_on_all_collectors():
-    def list_labels():
+def test_series_stay_apart_by_a_suffix_that_needs_the_common_key():
+    def list_labels(key):
+        policy = PrivacyPolicy()
+        policy.common_key = SuffixKey(key)
         labels = [{"dsn": f"mysql://al:{password}@db"} for password in ("winter", "summer")]
         points = [{"attributes": encode_attributes(attributes)} for attributes in labels]
         metrics = [{"name": "up", "gauge": {"data_points": points}}]
         request = METRICS.request_type(resource_metrics=[{"scope_metrics": [{"metrics": metrics}]}])
-        (step,) = PrivacyPolicy().steps("shop", is_metrics=True)
+        (step,) = policy.steps("shop", is_metrics=True)
         (metric,) = rewrite(step, METRICS, request).resource_metrics[0].scope_metrics[0].metrics
         return [decode_attributes(point.attributes)["dsn"] for point in metric.gauge.data_points]
 
-    # The suffixes are HMACs without a key, so they are the same in every process.
-    assert list_labels() == ["mysql://al:[password]@db~c2fa88b42dea8704", "mysql://al:[password]@db~c4eef86569500b85"]
+    assert list_labels(KEY) == list_labels(KEY)
+    labels = {*list_labels(KEY), *list_labels(None), *list_labels(None)}
+    assert (len(labels), {label[:-16] for label in labels}) == (6, {"mysql://al:[password]@db~"})
 
 
 def test_default_applies_beside_rules(apply_rules):
