@@ -226,10 +226,10 @@ _METRIC_TYPES = ("metric_numbers", "metric_histograms", "metric_exponential_hist
 DELETIONS = {
     Deletion.NOTHING: (
         *("schema_migrations", "shards", "deletions", "deletion_references", "leases", "edge_progress"),
-        *("access_users", "access_tokens", "audit_log", "documents", "check_definitions", "alert_acts"),
-        *("rollups_sent", "rollups_accepted", "size_cutoffs", "retention_cutoffs"),
+        *("access_users", "access_tokens", "audit_log", "documents", "check_definitions"),
+        *("rollups_accepted", "size_cutoffs", "retention_cutoffs"),
     ),
-    Deletion.QUOTES: ("alert_changes",),
+    Deletion.QUOTES: ("alert_changes", "alert_acts", "rollups_sent"),
     # In the order of deletion. Copies and rollups come after their sources, from which they could be created again.
     Deletion.SPANS: ("spans_v2", "important_spans"),
     Deletion.LOGS: ("logs", "important_logs"),

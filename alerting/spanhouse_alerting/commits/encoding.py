@@ -32,7 +32,7 @@ class RecordDecoder:
         self._reported_kinds: set[str] = set()
 
     def decode(self, kind: str, body: str) -> Record | None:
-        if kind not in self._types:
+        if kind not in self._types or not body:  # a deletion has emptied it
             return None
         if kind not in self._adapters:
             self._adapters[kind] = TypeAdapter(self._types[kind])

@@ -1,19 +1,21 @@
 """The example traces and the text with which incidents, alerts and notifications quote spans and log records.
 
-A deletion removes only the text, because a commit is only valid with all of its rows.
+A deletion removes only the text, because a commit is only valid with all of its rows. Labels identify an alert, so they
+stay until its record has expired. A deletion then empties all versions of this record.
 """
 
 from collections.abc import Sequence
 
+from spanhouse_runtime.units import unix_milliseconds
 from spanhouse_storage import QueryPool
 from spanhouse_storage.deletion.mutations import OF_TENANT, Mutations
 from spanhouse_storage.deletion.selection import NOTHING
 from spanhouse_storage.sql import literal
 
-from spanhouse_alerting.commits.tables import CHANGES
+from spanhouse_alerting.commits.tables import CHANGES, IS_VALID, USER_CHANGES
 
 QUOTING_KINDS = ("incident", "alert", "notification", "notification_part", "notification_group", "announcement")
-# Members of the JSON in `body`, at any depth. Labels stay, because they identify an alert.
+# Members of the JSON in `body`, at any depth.
 SENTENCES = ("text", "cause", "title", "summary", "description")
 # These are removed only from incidents.
 DETAILS = ("attribute", "value", "operation", "peer", "detail", "location", "headline")
@@ -48,6 +50,16 @@ _QUOTES = f"arrayStringConcat(extractAll(body, {literal(_ANY_QUOTE)}))"
 _KINDS = f"kind IN {QUOTING_KINDS}"
 _EXAMPLE = """toFixedString(unhex(arrayJoin(extractAll(body, '"([0-9a-f]{32})"'))), 16)"""
 _INCIDENTS = f"FROM {CHANGES} WHERE {OF_TENANT} AND kind = 'incident'"
+_LABEL_MAPS = rf'"(?:\w*labels|annotations)":(\{{(?:{_STRING}:{_STRING},?)*\}})'
+_LABELS = f"arrayStringConcat(extractAll(body, {literal(_LABEL_MAPS)}))"
+_EXPIRED_RECORDS = f"""
+SELECT kind, key FROM (
+    SELECT * FROM {CHANGES} WHERE {OF_TENANT} AND {IS_VALID}
+    UNION ALL
+    SELECT * FROM {USER_CHANGES} WHERE {OF_TENANT} AND kind = 'external_alert')
+GROUP BY kind, key
+HAVING argMax(expires_at, (version, batch)) <= %d AND max(%s)
+"""
 # The JSON of an incident has examples in its cause, and in each piece of evidence.
 _INCIDENT_EXAMPLES_SQL = f"""
 SELECT tenant, groupUniqArrayArray(extractAll(body, '[[,] ?"([0-9a-f]{{32}})"')) AS ids
@@ -91,3 +103,12 @@ async def remove_quotes(mutations: Mutations, incidents: list[str]) -> bool:
             await mutations.update_in(CHANGES, partition, f"body = {body}", f"sipHash64(body) IN {hashes}")
             has_changed = True
     return has_changed
+
+
+async def empty_expired_records(mutations: Mutations) -> None:
+    """Remove the records with selected labels from the history. No process writes them again."""
+    if (condition := mutations.selection.alert_labels) == NOTHING:
+        return
+    records = _EXPIRED_RECORDS % (unix_milliseconds(), condition.replace("alert_labels", _LABELS))
+    for table in (CHANGES, USER_CHANGES):
+        await mutations.update(table, "body = ''", f"body != '' AND (kind, key) IN ({records})", "kind, key, version")

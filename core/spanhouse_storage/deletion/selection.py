@@ -15,6 +15,7 @@ class Selection:
 
     names: for a row of a rollup with `service_name`, `operation_name`, `request_name` and `other_names`.
     resources: for more resources to delete if no data uses them. quotes: for the text `quotes` of an alert or incident.
+    alert_labels: for the text `alert_labels`, which has the labels and annotations of such a record as JSON.
     series: for a row of `metric_series`. addresses: for such a row of `FLOOD_METRIC`. exemplars: for the tuple `e`.
     service: the one whose metrics and rollups are deleted. is_everything: whether the tenant loses all its data.
     """
@@ -25,6 +26,7 @@ class Selection:
     names: str = NOTHING
     resources: str = NOTHING
     quotes: str = NOTHING
+    alert_labels: str = NOTHING
     series: str = NOTHING
     addresses: str = NOTHING
     exemplars: str = NOTHING
@@ -34,7 +36,15 @@ class Selection:
 
     @classmethod
     def of_tenant(cls, tenant: str) -> Selection:
-        return cls(tenant=tenant, spans="true", logs="true", names="true", quotes="true", is_everything=True)
+        return cls(
+            tenant=tenant,
+            spans="true",
+            logs="true",
+            names="true",
+            quotes="true",
+            alert_labels="true",
+            is_everything=True,
+        )
 
     @classmethod
     def of_service(cls, tenant: str, service: str) -> Selection:

@@ -46,6 +46,8 @@ class Quotes(Protocol):
 
     async def remove_quotes(self, mutations: Mutations, incidents: list[str]) -> bool: ...
 
+    async def empty_expired_records(self, mutations: Mutations) -> None: ...
+
 
 async def delete_selection(store: Store, mutations: Mutations, quotes: Quotes, pause: Pause, report: Report) -> None:
     """Delete the selected data from all tables and their files. Raises StoreError.
@@ -56,6 +58,7 @@ async def delete_selection(store: Store, mutations: Mutations, quotes: Quotes, p
         incidents = await quotes.find_citing_incidents(mutations)
         try:
             has_quotes = await quotes.remove_quotes(mutations, incidents)
+            await quotes.empty_expired_records(mutations)
             delete = _delete_tenant if mutations.selection.is_everything else _delete_part
             await delete(store, mutations, pause, report)
         finally:
@@ -73,6 +76,8 @@ async def _delete_tenant(store: Store, mutations: Mutations, pause: Pause, repor
     async with pause():
         async for table in _copies_last(store, mutations, (*_DATA, REFERENCES)):
             await mutations.delete(table, "true", "tenant")
+    # The rows stay, because they number the batches for upstream.
+    await mutations.update("rollups_sent", "body = '', places = '[]'", "source != 'schedule'", "batch, source")
 
 
 async def _delete_part(store: Store, mutations: Mutations, pause: Pause, report: Report) -> None:

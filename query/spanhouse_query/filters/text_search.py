@@ -279,14 +279,20 @@ def encoded_text_pattern(text: str) -> str:
 
     Deletions use it, so that no encoded copy of a text stays behind.
     """
-    if len(text) > _MAX_ESCAPES:
+    if not has_all_spellings(text):
         utf8 = text.encode(errors="replace")
         in_urls = [quote(utf8, safe=""), quote_plus(utf8, safe="")]
         return "|".join([text_pattern(text), *map(re.escape, in_urls)])
-    pattern = "".join(map(_encoded_spellings, text))
+    is_long = len(text) > _MAX_ESCAPES  # hardly any program escapes letters and digits
+    pattern = "".join(part if is_long and _ASCII_WORD.match(part) else _encoded_spellings(part) for part in text)
     if _NUMBER.fullmatch(text):
         return f"(?i)(?:^|[^0-9a-z]|{_ESCAPE}){pattern}(?:$|[^0-9a-z])"
     return f"(?i){pattern}"
+
+
+def has_all_spellings(text: str) -> bool:
+    """Return whether `encoded_text_pattern` has more for a text than the escapes of JSON and one URL encoding."""
+    return len(_ASCII_WORD.sub("", text)) <= _MAX_ESCAPES
 
 
 def _encoded_spellings(character: str) -> str:

@@ -23,3 +23,17 @@ def test_filter_can_have_several_paths_into_maps(tenant, tmp_path):
     where = " or ".join(f'user.id = "u{number}"' for number in range(2))
 
     assert tenant.send("/deletions/preview", {"where": where})["spans"] == 1
+
+
+@pytest.mark.slow
+def test_path_into_a_map_finds_a_copy_whose_span_has_expired(tenant, tmp_path):
+    item = span()
+    item.attributes.extend(record(attributes={"order": {"customer": {"id": 7}}}).attributes)
+    path = tmp_path / tenant.name
+    path.write_bytes(frame(request({"web": [item, span()]}).SerializeToString(), tenant=tenant.name))
+    tenant.store.insert_segment(path, path.name, TRACES)
+    tenant.store.command(f"INSERT INTO important_spans SELECT *, 0 FROM spans_v2 WHERE tenant = '{tenant.name}'")
+    for table in map(tenant.store.layout.local_table, ("spans_v2", "attribute_keys")):
+        tenant.store.command(f"DELETE FROM {table} WHERE tenant = '{tenant.name}'")
+
+    assert tenant.send("/deletions/preview", {"where": "order.customer.id = 7"})["important_copies"] == 1

@@ -13,6 +13,7 @@ from tests.support.spans import key_values
 pytestmark = pytest.mark.slow
 
 ALL = {"labelled", "of_resource", "with_exemplar", "plain"}
+LONG_ERROR = f"exit code 1: {'no mailbox; ' * 20}{MARKER}"
 
 
 def store_metrics(tenant):
@@ -22,6 +23,10 @@ def store_metrics(tenant):
     metrics = [gauge("labelled", labelled), gauge("with_exemplar", with_exemplar), gauge("plain", plain)]
     requests = [metrics_request({"shop": metrics}), metrics_request({"app": [gauge("of_resource", of_resource)]})]
     requests[1].resource_metrics[0].resource.attributes.extend(key_values({"user.email": MARKER}))
+    store_requests(tenant, requests)
+
+
+def store_requests(tenant, requests):
     (path := tenant.directory / uuid.uuid4().hex).write_bytes(metrics_segment(requests, tenant=tenant.name))
     tenant.store.insert_segment(path, path.name, METRICS)
 
@@ -46,3 +51,26 @@ def test_selected_series_are_deleted(tenant, where, deleted, is_gone):
     points = tenant.store.rows(f"SELECT metric FROM metric_numbers WHERE tenant = '{tenant.name}'")
     assert {point["metric"] for point in points} == ALL - deleted
     assert (rows_with(rows_with(read_rows(tenant.store), tenant.name), MARKER) == {}) == is_gone
+
+
+@pytest.mark.parametrize(
+    ("where", "remaining"),
+    [
+        (MARKER, 1),
+        (f'error.message = "{LONG_ERROR}"', 1),
+        ('error.message =~ "^exit code"', 1),
+        ("user.id in (7, 9)", 1),
+        ("user.id = 77", 2),
+    ],
+    ids=["text", "long value", "pattern", "number", "other number"],
+)
+def test_selected_exemplars_are_deleted(tenant, where, remaining):
+    point = number(1, at=NOW)
+    for attributes in ({"error.message": LONG_ERROR, "user.id": 7}, {"error.message": "no exit code", "user.id": 8}):
+        point.exemplars.add(as_int=1, time_unix_nano=NOW, filtered_attributes=key_values(attributes))
+    store_requests(tenant, [metrics_request({"agent": [gauge("errors", point)]})])
+
+    tenant.send("/deletions", {"where": where})
+
+    sql = f"SELECT length(exemplars) AS count FROM metric_numbers WHERE tenant = '{tenant.name}'"
+    assert tenant.store.rows(sql) == [{"count": remaining}]

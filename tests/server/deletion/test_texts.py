@@ -8,6 +8,7 @@ from urllib.parse import quote, quote_plus
 import pytest
 from spanhouse_calls.qualified_names import BROKER_MARK, NAMESPACE_MARK
 from spanhouse_query.filters.text_search import encoded_text_pattern
+from spanhouse_server.maintenance.deletion.filters import find_texts, parse_filters
 from spanhouse_server.maintenance.deletion.otlp_items import search
 from spanhouse_storage import LOGS, TRACES
 
@@ -41,6 +42,27 @@ def test_pattern_matches_each_spelling_and_no_other_text(text, spelling):
 
     assert search(pattern, spell(text).encode())
     assert not search(pattern, spell(f"{text[:2]}7{text[2:]}").encode())
+
+
+@pytest.mark.parametrize("spelling", [name for name in SPELLINGS if name != "every byte"])
+def test_long_credential_is_found_in_each_spelling(spelling):
+    text = "kX3q9Zr7Lm2Vb8Tc+/" * 50 + "=="
+
+    assert search(encoded_text_pattern(text), SPELLINGS[spelling](text).encode())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("text", "has_note"), [("kX3q9Zr7Lm2Vb8Tc+/" * 100, False), ("ä" * 201, True)], ids=["token", "signs"]
+)
+def test_deletion_says_if_it_cannot_look_for_all_spellings(tenant, text, has_note):
+    tenant.fill()
+
+    assert ("shorter part" in str(tenant.send("/deletions/preview", {"where": f'"{text}"'})["notes"])) == has_note
+
+
+def test_number_in_a_filter_is_searched_as_it_is_written():
+    assert find_texts(parse_filters("user.id in (4711, 1.5)")) == [("4711",), ("1.5",)]
 
 
 def test_number_must_stand_alone():

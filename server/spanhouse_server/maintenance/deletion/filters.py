@@ -1,5 +1,6 @@
 """Translation of one filter to conditions on spans, log records, and the rows that repeat their text."""
 
+import json
 from collections.abc import Callable, Mapping, Set
 from contextlib import suppress
 from dataclasses import replace
@@ -27,6 +28,7 @@ from spanhouse_query.filters.comparisons import operation
 from spanhouse_query.filters.compile import ATTRIBUTE_MAPS, StoredAttributes, compile_filter
 from spanhouse_query.filters.fields import TEXT_COLUMNS
 from spanhouse_query.filters.log_lines import sent_line_sql
+from spanhouse_query.filters.nested_values import encodings, has_value_equal
 from spanhouse_query.filters.operation_names import compare_operation
 from spanhouse_query.filters.text_search import (
     contains_text,
@@ -51,6 +53,9 @@ _LINE = sent_line_sql(otherwise="''")
 _LOG_TEXTS = f"[body, {_LINE}, service, event_name, severity_text, scope_name, scope_version]"
 _SPAN_MAPS = [", ".join(columns) for columns in ATTRIBUTE_MAPS.values()]
 _LOG_MAPS = [", ".join(ATTRIBUTE_MAPS["instrumentation"])]
+# The value of an exemplar's attribute `a` is protobuf. A text follows a tag and up to three bytes of length.
+_EXEMPLAR_TEXT = "substring(a.2, 3 + (length(a.2) > 129) + (length(a.2) > 16386))"
+_EXEMPLAR_VALUE_AS_LIST = "base64Encode(concat(char(length(a.2)), a.2))"
 
 
 def parse_filters(text: str) -> Filters:
@@ -101,6 +106,7 @@ def select_filtered(tenant: str, filters: Filters, paths: Set[Attribute]) -> Sel
         names=_implied(spans, partial(_in_names, bind)) if spans else NOTHING,
         resources=_implied(any_node, partial(_in_resource, bind, paths)),
         quotes=quotes or NOTHING,
+        alert_labels=_implied(any_node, partial(_in_alert_labels, bind)),
         series=_select_series(any_node, bind),
         exemplars=_implied(any_node, partial(_in_exemplar, bind)),
         addresses=_implied(spans, partial(_in_flood, bind)) if spans else NOTHING,
@@ -126,7 +132,7 @@ def find_texts(filters: Filters) -> list[tuple[str, ...]]:
 def _texts(node: Node) -> list[tuple[str, ...]]:
     match node:
         case Contains(value) | Compare(Attribute() | Field("body"), "=", value) if value and value is not True:
-            return [(str(value),)]
+            return [(_as_text(value),)]
         case In(left, values):
             return [texts for value in values for texts in _texts(Compare(left, "=", value))]
         case Or(operands):
@@ -252,14 +258,43 @@ def _in_labels(bind: Bindings, node: Node) -> str:
     return f"({own} OR resource_id IN ({resources}))"
 
 
+def _in_alert_labels(bind: Bindings, node: Node) -> str:
+    match node:
+        case Contains(text):
+            return f"match(alert_labels, {bind(encoded_text_pattern(text))})"
+        case Compare(Attribute("any" | "resource", key), "=", value):
+            names = (key, key.replace(".", "_"))  # PromQL has both
+            pairs = [f"{json.dumps(name)}:{json.dumps(_as_text(value))}" for name in names]
+            return f"multiSearchAny(alert_labels, {bind(pairs, 'Array(String)')})"
+        case In(left, values):
+            return _implied(Or(tuple(Compare(left, "=", value) for value in values)), partial(_in_alert_labels, bind))
+    return NOTHING
+
+
 def _in_exemplar(bind: Bindings, node: Node) -> str:
-    # A value is stored as protobuf, in which a short text follows two bytes.
     match node:
         case Contains(text):
             return f"arrayExists(a -> match(concat(a.1, ' ', a.2), {bind(encoded_text_pattern(text))}), e.attributes)"
         case Compare(Attribute("any", key), "=", value):
-            return f"arrayExists(a -> a.1 = {bind(key)} AND substring(a.2, 3) = {bind(str(value))}, e.attributes)"
-    return NOTHING
+            return _in_exemplar(bind, In(Attribute("any", key), (value,)))
+        case In(Attribute("any", key), values):
+            texts = dict.fromkeys(text for value in values for text in (_as_text(value), str(value)))  # 7 and 7.0
+            encoded_values = [encoding for text in texts for encoding in encodings(text)]
+            condition = has_value_equal(_EXEMPLAR_VALUE_AS_LIST, bind(encoded_values, "Array(String)"))
+        case Compare(Attribute("any", key), "=~", value):
+            condition = operation(_EXEMPLAR_TEXT, "=~", bind(value))
+        case Exists(Attribute("any", key)):
+            condition = "true"
+        case _:
+            return NOTHING
+    return f"arrayExists(a -> a.1 = {bind(key)} AND {condition}, e.attributes)"
+
+
+def _as_text(value: object) -> str:
+    """Return a value as programs write it. The parser makes a float of each number."""
+    if isinstance(value, float) and value.is_integer():
+        return str(int(value))
+    return json.dumps(value) if isinstance(value, bool) else str(value)
 
 
 def _in_flood(bind: Bindings, node: Node) -> str:

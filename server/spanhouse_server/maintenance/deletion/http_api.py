@@ -15,6 +15,7 @@ from spanhouse_collector import Collector
 from spanhouse_collector.signals import SIGNALS
 from spanhouse_query.filters import ast
 from spanhouse_query.filters.condition import node_condition, read_stored_attributes
+from spanhouse_query.filters.text_search import has_all_spellings
 from spanhouse_query.http_api.answers import Answer
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import Parameters
@@ -36,6 +37,7 @@ from spanhouse_server.maintenance.deletion.filters import (
     parse_filters,
     select_filtered,
 )
+from spanhouse_server.maintenance.deletion.kept_maps import find_paths_in_copies
 from spanhouse_server.maintenance.deletion.own_traces import find_own_traces
 from spanhouse_server.maintenance.deletion.quarantine import QuarantineSearch
 from spanhouse_server.maintenance.deletion.waiting_data import find_data_directory, store_waiting_data
@@ -172,6 +174,7 @@ async def _select(context: RequestContext, request: DeletionRequest) -> tuple[Se
             for signal, node in filters.items():  # checks its size and its regular expressions
                 await node_condition(context.reader, node, request.where, SUBJECTS[signal])
                 paths.update((await read_stored_attributes(context.reader, node, SUBJECTS[signal])).paths)
+                paths.update(await find_paths_in_copies(context.reader, signal, node))
         except Problem as problem:
             raise invalid_body(f"invalid filter: {problem.detail}", "where") from None
         return select_filtered(tenant, filters, paths), QuarantineSearch(tenant, filters, find_texts(filters))
@@ -200,6 +203,8 @@ async def _count(mutations: Mutations, quarantine: QuarantineSearch) -> Deletion
         f"The filter cannot be checked on all of the quarantine entry {entry}; `spanhouse quarantine drop` removes it."
         for entry in sorted(quarantine.undecided)
     ]
+    if not all(has_all_spellings(text) for texts in quarantine.texts for text in texts if isinstance(text, str)):
+        notes.append("The text is too long to be found with all escapes; repeat this with a shorter part of it.")
     series_counts = await count_series(mutations)
     return DeletionAnswer(
         tenant=mutations.selection.tenant,

@@ -1,0 +1,60 @@
+"""Past alerts and the histograms for upstream go with the data that they describe."""
+
+import anyio
+import pytest
+from spanhouse_alerting.commits.journal import Journal
+from spanhouse_alerting.external_alerts import ExternalAlert
+from spanhouse_alerting.records.alert import Alert
+from spanhouse_monitors.upstream.ledger import Ledger, Revision
+from spanhouse_runtime.units import DAY_MS, unix_milliseconds
+
+from tests.server.deletion.personal_data import MARKER, read_rows, rows_with
+
+pytestmark = pytest.mark.slow
+
+
+def alert(name, user, resolved_at=None):
+    labels, state = {"alertname": name, "user_email": user}, "resolved" if resolved_at else "firing"
+    return Alert(labels=labels, state=state, active_at=1, fired_at=1, resolved_at=resolved_at)
+
+
+@pytest.mark.parametrize(
+    ("where", "remaining"),
+    [
+        (MARKER, {"Other", "Firing"}),
+        (f'user.email = "{MARKER}"', {"Other", "Firing"}),
+        (f'user.name = "{MARKER}"', {"Past", "Other", "Firing"}),
+        (None, {"Firing"}),
+    ],
+)
+def test_past_alerts_go_with_their_labels_and_firing_ones_stay(tenant, where, remaining, caplog):
+    now = unix_milliseconds()
+    yesterday, firing = now - DAY_MS, alert("Firing", MARKER)
+    received = ExternalAlert(labels={"user_email": MARKER}, starts_at=1, ends_at=yesterday, received_at=yesterday)
+    journal = Journal(tenant.store, [Alert, ExternalAlert], is_only_process=True)
+    assert anyio.run(journal.try_to_lead)
+    for resolved_at in (None, yesterday):
+        alerts = [alert("Past", MARKER, resolved_at), alert("Other", "other", resolved_at), firing]
+        anyio.run(journal.commit, {tenant.name: alerts})
+    anyio.run(journal.write, tenant.name, [received])
+
+    tenant.send("/deletions", {"where": where} if where else {"tenant": tenant.name})
+
+    history = anyio.run(lambda: journal.history(tenant.name, Alert, 0, now + DAY_MS, limit=100))
+    assert {record.name for _, record in history} == remaining
+    rows = rows_with(rows_with(read_rows(tenant.store), tenant.name), MARKER)
+    assert ("alert_acts" in rows, "Past" in str(rows)) == ("Past" in remaining,) * 2
+    anyio.run(journal.refresh)
+    assert list(journal.states[tenant.name][Alert].values()) == [firing]
+    assert "cannot read a stored record" not in caplog.text
+
+
+def test_histograms_for_upstream_go_with_their_tenant(tenant):
+    ledger = Ledger(tenant.store.queries, tenant.name)
+    revision = Revision("spans", unix_milliseconds(), 0, 1, {}, b"cart")
+    anyio.run(ledger.append, anyio.run(ledger.read_head), [revision])
+
+    tenant.send("/deletions", {"tenant": tenant.name})
+
+    anyio.run(ledger.append, anyio.run(ledger.read_head), [revision])
+    assert [anyio.run(ledger.read_body, batch) for batch in (1, 2)] == [b"", b"cart"]
