@@ -168,7 +168,7 @@ def test_new_resource_removes_no_label(service, tenant):
 
     assert query_value(service, tenant, "count(level)", 60) == 5
     new_process = Reader(service.store, tenant, current_time())
-    identities = service.client.portal.call(read_identities, new_process, new_process.cache)
+    identities = service.client.portal.call(read_identities, new_process)
     assert {"job", *map(label_of, identities.keys["other:web"])} == labels
 
 
