@@ -83,9 +83,9 @@ def shown_value(typed_value: str) -> str:
     return orjson.dumps(plain_value(message)).decode()
 
 
-# Values of a list or map that are compared by order, as numbers or with a pattern; equality is tested with all. Each
-# step of the fold in `any_value_satisfies` takes the engine 0.2 ms, for a block of rows as for one row.
-_MAX_VALUES = 100
+# Each step of a fold takes the engine 0.2 ms, for a block of rows as for one row, and has a copy of the list or map.
+_STEPS_PER_ROUND = 300
+_MAX_KEYS_WITHOUT_VALUE = 100
 _MAX_KEY_PARTS = 16
 _MAX_JSON_STEPS = 2000
 
@@ -133,6 +133,9 @@ def any_value_satisfies(text: str, condition: Callable[[str], str]) -> str:
     The SQL is a fold that reads the protobuf message tag by tag. Its state has three members: the position of the next
     tag, the end of the entry that contains the tag (the same position between two entries), and whether a value has
     satisfied the condition.
+
+    A fold cannot end early, and only an upper bound of its steps is known, which counts each line break in a text. So
+    it runs in rounds, and a round has no steps once the result is known.
     """
     is_inside = f"tag IN ({_MEMBER}, {_LIST}, {_MAP})"
     is_satisfied = f"arrayExists(value -> {condition('value')}, [{_VALUE}])"
@@ -143,9 +146,12 @@ def any_value_satisfies(text: str, condition: Callable[[str], str]) -> str:
     for names in _NAMES:
         state = _with(names, state)
     # Each entry begins with the same byte, and has up to three tags.
-    steps = f"range(least(3 * countSubstrings(message, char({_TEXT})), {3 * _MAX_VALUES}))"
+    max_steps = f"3 * countSubstrings(message, char({_TEXT}))"
+    steps = f"range(if(before.3 OR before.1 > length(message), 0, least({max_steps}, {_STEPS_PER_ROUND})))"
     next_state = f"if(state.1 > length(message), state, {state})"
-    fold = f"arrayFold((state, n) -> {next_state}, {steps}, (1::UInt32, 1::UInt32, false)).3"
+    one_round = f"arrayFold((state, n) -> {next_state}, {steps}, before)"
+    rounds = f"range(0, {max_steps}, {_STEPS_PER_ROUND})"
+    fold = f"arrayFold((before, first_step) -> {one_round}, {rounds}, (1::UInt32, 1::UInt32, false)).3"
     return _with({"message": f"tryBase64Decode({text})"}, fold)
 
 
@@ -177,7 +183,8 @@ def member_at(path: str) -> str:
     ):
         state = _with(names, state)
     # Each entry has the first tag, which is also a line break. It has the second unless it lacks a value.
-    entries = f"least(countSubstrings(open.1, char({_TEXT})), countSubstrings(open.1, char({_MEMBER})) + {_MAX_VALUES})"
+    members = f"countSubstrings(open.1, char({_MEMBER})) + {_MAX_KEYS_WITHOUT_VALUE}"
+    entries = f"least(countSubstrings(open.1, char({_TEXT})), {members})"
     steps = f"range(arraySum(open -> {entries}, maps))"
     fold = f"arrayFold((state, n) -> if(empty(state.2), state, {state}), {steps}, ('', maps))"
     return _with({"maps": maps}, f"base64Encode({fold}.1)")

@@ -98,6 +98,25 @@ def test_traceql_applies_to_values_inside_lists(service, tenant, query, names):
 
 
 @pytest.mark.slow
+def test_all_values_of_a_long_list_or_map_are_checked(service):
+    tenant = fresh_tenant()
+    values = {
+        "list": [*range(400), "last"],
+        "map": {**{f"key {number}": number for number in range(200)}, "end": "last"},
+        "lines": ["line\n" * 20_000, "last"],
+    }
+    spans = [span(name) for name in values]
+    for one in spans:
+        one.attributes.add(key="v", value=nested(values[one.name]))
+    service.feed([request({"cafe": spans})], tenant=tenant)
+
+    assert search(service, tenant, 'v =~ "^last"') == ["lines", "list", "map"]
+    assert search(service, tenant, 'v !~ "^last"') == []
+    assert search(service, tenant, "v = 399") == ["list"]
+    assert search(service, tenant, "v > 198") == ["list", "map"]
+
+
+@pytest.mark.slow
 def test_plain_number_is_found_in_lists(service, tenant):
     for text, names in {"97": ["long"], "2.5": ["numbers"], '"-70000"': ["numbers"], "097": [], "99": []}.items():
         assert search(service, tenant, text) == names, text
