@@ -11,6 +11,7 @@ import time
 from collections.abc import Collection
 from contextlib import suppress
 from pathlib import Path
+from typing import IO
 
 import click
 
@@ -21,6 +22,7 @@ from spanhouse_cli.line_sources import (
     SIGNATURE_BYTES,
     LineSource,
     check_encoding,
+    decompress,
     skip_hole,
 )
 
@@ -159,7 +161,7 @@ class FollowedFile(LineSource):
         """Continue in the file that has what was read last, and return whether there is one."""
         target = Path(os.path.realpath(self.path))
         for path in self._find_candidates(target):
-            with path.open("rb") as file:
+            with self._open_candidate(path, target) as file:
                 if not self.position.matches(file.fileno()):
                     continue
                 inode = os.fstat(file.fileno()).st_ino
@@ -174,6 +176,12 @@ class FollowedFile(LineSource):
                 click.echo("If it was rotated more than once, the files in between need a pattern.", err=True)
             return True
         return False
+
+    def _open_candidate(self, path: Path, target: Path) -> IO[bytes]:
+        """Open a file, or its content if a rotation has compressed it. That has no more than a file that is open."""
+        if path != target and not self._is_intact() and (content := decompress(path)):
+            return content
+        return path.open("rb")
 
     def _find_candidates(self, target: Path) -> list[Path]:
         """Return the file that was read, which a rotation may have renamed, and then what may be copies of it."""

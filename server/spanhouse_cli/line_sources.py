@@ -4,10 +4,14 @@ import codecs
 import os
 import re
 import select
+import shutil
 import stat
+import tempfile
 import time
-from contextlib import suppress
+from compression import bz2, gzip, lzma, zlib, zstd
+from contextlib import ExitStack, suppress
 from pathlib import Path
+from typing import IO
 
 from spanhouse_cli.line_positions import Position
 
@@ -18,6 +22,7 @@ SIGNATURE_BYTES = 6
 
 # gzip, zstd, bzip2, xz, zip and lz4. A name need not show it: the kubelet compresses into a `.tmp` file.
 _COMPRESSED_START = re.compile(rb"\x1f\x8b|\x28\xb5\x2f\xfd|BZh\d1A|\xfd7zXZ|PK\x03\x04|\x04\x22\x4d\x18")
+_CODECS = {".gz": gzip, ".zst": zstd, ".bz2": bz2, ".xz": lzma}
 
 
 class LineSource:
@@ -76,6 +81,21 @@ def check_encoding(start: bytes) -> None:
         raise OSError("it is compressed; use a pipe, such as `zcat FILE | spanhouse send-logs`")
     if start.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
         raise OSError("it is UTF-16; convert it with `iconv -f UTF-16 -t UTF-8`")
+
+
+def decompress(path: Path) -> IO[bytes] | None:
+    """Return a temporary file with the content and the time of a compressed one, or None if that is not possible."""
+    if codec := _CODECS.get(path.suffix):
+        with suppress(OSError, EOFError, zlib.error, lzma.LZMAError, zstd.ZstdError), ExitStack() as cleanup:
+            content = cleanup.enter_context(tempfile.TemporaryFile())
+            with codec.open(path) as source:
+                shutil.copyfileobj(source, content)
+            content.flush()
+            modified_at = path.stat().st_mtime_ns
+            os.utime(content.fileno(), ns=(modified_at, modified_at))
+            cleanup.pop_all()
+            return content
+    return None
 
 
 def skip_hole(descriptor: int, offset: int) -> int:

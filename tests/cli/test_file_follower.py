@@ -8,6 +8,7 @@ import random
 import shutil
 
 import pytest
+from compression import zstd
 from spanhouse_cli import followed_file
 from spanhouse_cli.file_follower import FileFollower
 from spanhouse_cli.line_positions import PositionStore
@@ -69,6 +70,19 @@ def test_rotated_file_is_not_sent_again(command, path, rotate, name):
     assert command.read() == ["three"]
     append(path.with_name(name), b"late\n")
     assert (command.read(), command.read()) == (["late"], [])
+
+
+@pytest.mark.parametrize("truncates", [False, True])
+@pytest.mark.parametrize(("codec", "suffix"), [(gzip, "gz"), (zstd, "zst"), (bz2, "bz2"), (lzma, "xz")])
+def test_rest_of_a_file_is_sent_after_it_was_compressed(command, path, monkeypatch, codec, suffix, truncates):
+    monkeypatch.setattr(followed_file, "CHUNK_BYTES", 4)
+    append(path, b"two\nsix\n")
+    path.with_name(f"app.log.0.{suffix}").write_bytes(codec.compress(b"damaged\n")[:-5])
+    path.with_name(f"app.log.1.{suffix}").write_bytes(codec.compress(path.read_bytes()))
+    if not truncates:
+        path.unlink()
+    path.write_text("ten\n")
+    assert [line for _ in range(5) for line in command.read(rounds=1)] == ["two", "six", "ten"]
 
 
 def test_carriage_returns_within_a_line_do_not_divide_it(command, path):
