@@ -6,6 +6,8 @@ import struct
 
 import cramjam
 import pytest
+from spanhouse_collector.signals import Repairs
+from spanhouse_collector.transports.remote_write.exemplars import WaitingExemplars
 from spanhouse_runtime.varint import encode_field, encode_varint
 
 from benchmarks.workloads.remote_write import HEADERS, compress, encode_label, encode_series
@@ -129,14 +131,40 @@ def test_exemplars_are_stored_with_the_next_sample_of_their_series(server, tenan
     }
 
 
+@pytest.mark.parametrize("is_last", [False, True])
+def test_exemplar_in_a_request_of_its_own_waits_for_the_next_sample(server, tenant, is_last):
+    labels, ids = {"__name__": "wait_bucket", "le": "1"}, {"trace_id": "ab" * 16}
+    next_sample = encode_series(labels, [(START + 15_000, None if is_last else 2)])
+    write(server, tenant, encode_series(labels, [(START, 1)]))
+    write(server, tenant, encode_series(labels, [], encode_exemplar(START - 500, **ids)))
+    write(server, f"other-{tenant}", encode_series(labels, [(START + 1, 1)]))
+    write(server, tenant, next_sample)
+
+    parameters = {"query": "wait_bucket", "end": START // 1000 + 60}
+    (series,) = eventually(lambda: server.get_json(f"{API}/query_exemplars", tenant, **parameters)["data"])
+    assert series["exemplars"] == [{"labels": ids, "value": "0.25", "timestamp": (START - 500) / 1000}]
+
+
+def test_waiting_exemplar_stays_for_a_retry_and_needs_limited_memory():
+    waiting, repairs, metric = WaitingExemplars(), Repairs(), ("shop", b"wait_bucket")
+    waiting.add(metric, b"le", b"exemplar", repairs)
+    assert [len(waiting.take(metric, {b"le": [(time, 0)]})) for time in (15, 15, 30)] == [1, 1, 0]
+    assert (metric in waiting, repairs.count) == (False, 0)
+
+    series = {bytes([number]) * 2**20: [(15, 0)] for number in range(40)}
+    for attributes in series:
+        waiting.add(metric, attributes, b"exemplar", repairs)
+    assert 0 < repairs.count == len(series) - len(waiting.take(metric, series))
+
+
 def test_unusable_exemplars_are_counted_and_fail_no_request(server, tenant):
     invalid = encode_field(0x1A, b"\xff") + encode_exemplar(2**62) + encode_exemplar(START, text="x" * 5000)
-    assert write(server, tenant, encode_series(BAD, [], encode_exemplar(START))) == (204, "")
+    assert write(server, tenant, encode_series(BAD, [], encode_exemplar(2**62))) == (204, "")
     assert write(server, tenant, encode_series(BAD, SAMPLES, invalid)) == (204, "")
 
     eventually(lambda: query(server, tenant, "bad"))
     assert f'values_changed_total{{tenant="{tenant}"}} 4.0' in server.get("/metrics")[1].decode()
-    assert eventually(lambda: server.log.count("remote write left out an exemplar without a sample")) == 1
+    assert eventually(lambda: server.log.count("remote write left out an invalid exemplar")) == 1
 
 
 def test_rate_limit_has_a_status_that_prometheus_retries(server):

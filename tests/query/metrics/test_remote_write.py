@@ -8,6 +8,7 @@ from spanhouse_alerting.evaluation.recording import store_series
 from spanhouse_collector.config import CollectorConfig
 from spanhouse_collector.signals import METRICS
 from spanhouse_collector.transports.remote_write.conversion import Conversion
+from spanhouse_collector.transports.remote_write.exemplars import WaitingExemplars
 from spanhouse_collector.transports.remote_write.families import HelpTexts
 from spanhouse_storage.semantics.metric_units import REMOTE_WRITE
 
@@ -31,7 +32,7 @@ LABEL_SETS = [
 
 
 def write(service, tenant, *series):
-    request, _ = Conversion(tenant, HelpTexts(), CollectorConfig()).run(b"".join(series))
+    request, _ = Conversion(tenant, HelpTexts(), WaitingExemplars(), CollectorConfig()).run(b"".join(series))
     feed_requests(service, tenant, [METRICS.request_type.FromString(request)])
 
 

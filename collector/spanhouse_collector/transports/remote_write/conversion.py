@@ -17,12 +17,11 @@ from spanhouse_collector.errors import MalformedRequest, PayloadTooLarge, too_ma
 from spanhouse_collector.signals import Repairs, ValidationResult
 from spanhouse_collector.transports.decompression import too_large
 from spanhouse_collector.transports.remote_write import messages
-from spanhouse_collector.transports.remote_write.exemplars import Exemplars
+from spanhouse_collector.transports.remote_write.exemplars import Exemplars, WaitingExemplars
 from spanhouse_collector.transports.remote_write.families import HelpTexts, is_counter
 from spanhouse_collector.validation.splitting import read_field
 
 _NAME = "__name__"
-_STALE_MARKER = 0x7FF0000000000002
 _MAX_SERIES_BYTES = 4 << 20  # a parsed series can take twenty times its size
 _MAX_LABELS, _MAX_VALUE_BYTES = 1024, 2 << 20  # the store would leave out the rest
 _CACHED_LABELS = 10_000
@@ -32,7 +31,6 @@ _NO_SERVICE = Resource(attributes=[KeyValue(key="service.name", value=AnyValue(s
 _RESOURCE = otlp.ResourceMetrics(resource=_NO_SERVICE).SerializeToString()
 _UNIT = otlp.Metric(unit=REMOTE_WRITE).SerializeToString()
 _SUM = otlp.Sum(aggregation_temporality=otlp.AGGREGATION_TEMPORALITY_CUMULATIVE, is_monotonic=True).SerializeToString()
-_NO_VALUE = otlp.NumberDataPoint(flags=otlp.DATA_POINT_FLAGS_NO_RECORDED_VALUE_MASK).SerializeToString()
 # Tags of OTLP's fields.
 _FIRST, _SECOND, _TIME_TAG, _DOUBLE_TAG, _GAUGE_TAG, _SUM_TAG, _ATTRIBUTE_TAG = 0x0A, 0x12, 0x19, 0x21, 0x2A, 0x3A, 0x3A
 _pack_sample = messages.TIME_AND_VALUE.pack
@@ -45,12 +43,12 @@ class _InvalidLabels(Exception):
 class Conversion:
     """Converts one request. repairs: the exemplars that were left out. groups: as in `Request`."""
 
-    def __init__(self, tenant: str, help_texts: HelpTexts, config: CollectorConfig) -> None:
+    def __init__(self, tenant: str, help_texts: HelpTexts, waiting: WaitingExemplars, config: CollectorConfig) -> None:
         self.repairs = Repairs()
         self.groups: dict[str, bytes] = {}
         self._tenant_labels = spellings(config.tenant_attribute) if config.tenant_attribute else ()
         self._point_groups: defaultdict[bytes, list[str]] = defaultdict(list)
-        self._exemplars = Exemplars(self.repairs)
+        self._exemplars = Exemplars(tenant, waiting, self.repairs)
         self._tenant = tenant
         self._help_texts = help_texts
         self._config = config
@@ -117,7 +115,7 @@ class Conversion:
             bits, timestamp = sample.bits, sample.timestamp
             time = timestamp * 10**6 if 0 < timestamp < messages.MAX_TIMESTAMP else 0  # validation rejects 0
             point = attributes + _pack_sample(_TIME_TAG, time, _DOUBLE_TAG, bits)
-            points.append(point + _NO_VALUE if bits == _STALE_MARKER else point)
+            points.append(point + messages.NO_VALUE if bits == messages.STALE_MARKER else point)
 
     def _convert_labels(self, labels: Any) -> tuple[bytes, bytes, str]:
         """Return the name of the metric, the encoded attributes, and the tenant label. Raises _InvalidLabels."""

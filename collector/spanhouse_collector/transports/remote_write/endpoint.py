@@ -11,6 +11,7 @@ from spanhouse_collector.signals import METRICS
 from spanhouse_collector.transports.decompression import decompress_snappy, snappy_size
 from spanhouse_collector.transports.otlp_http import PROTOBUF, PlainTextEndpoint, RequestHead
 from spanhouse_collector.transports.remote_write.conversion import Conversion
+from spanhouse_collector.transports.remote_write.exemplars import WaitingExemplars
 from spanhouse_collector.transports.remote_write.families import HelpTexts
 
 logger = logging.getLogger(__name__)
@@ -29,6 +30,7 @@ class RemoteWriteEndpoint(PlainTextEndpoint):
     def __init__(self, receiver: Receiver, config: CollectorConfig) -> None:
         super().__init__(METRICS, receiver, config)
         self._help_texts = HelpTexts()
+        self._waiting_exemplars = WaitingExemplars()
         self._has_warned = False
 
     async def _decode(self, tenant: str, head: RequestHead, body: bytes, slot: RequestSlot) -> Request:
@@ -51,6 +53,6 @@ class RemoteWriteEndpoint(PlainTextEndpoint):
 
     def _convert(self, tenant: str, body: bytes) -> Request:
         content = decompress_snappy(body)
-        conversion = Conversion(tenant, self._help_texts, self._config)
+        conversion = Conversion(tenant, self._help_texts, self._waiting_exemplars, self._config)
         request, omitted = conversion.run(content)
         return Request(METRICS, tenant, self.transport, request, conversion.repairs, omitted, conversion.groups)

@@ -6,12 +6,16 @@ from typing import Any
 from google.protobuf import descriptor_pool, message_factory
 from google.protobuf.descriptor_pb2 import FieldDescriptorProto as Field
 from google.protobuf.descriptor_pb2 import FileDescriptorProto
+from opentelemetry.proto.metrics.v1 import metrics_pb2 as otlp
 
 SERIES_TAG, METADATA_TAG = 0x0A, 0x1A
 SERIES_TAG_OF_VERSION_2 = 0x2A
 MAX_TIMESTAMP = 2**63 // 10**6
 TIME_AND_VALUE = struct.Struct("<BQBQ")
 """A sample as two fields of an OTLP data point, each with its tag."""
+STALE_MARKER = 0x7FF0000000000002
+NO_VALUE = otlp.NumberDataPoint(flags=otlp.DATA_POINT_FLAGS_NO_RECORDED_VALUE_MASK).SerializeToString()
+"""The field that follows a stale marker in an OTLP data point."""
 
 _POOL = descriptor_pool.DescriptorPool()
 
