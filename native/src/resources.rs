@@ -96,10 +96,14 @@ fn read_attributes<'a>(resource: &'a [u8], attributes: &mut Attributes<'a>) -> R
 }
 
 /// Returns `sipHash64(keys, values, dropped_attributes_count, schema_url)`, which stored rows have as their id.
+///
+/// The attributes are sorted by key, because the Collector's processor for Kubernetes adds them in a random order.
 fn resource_id(attributes: &Attributes, schema_url: &[u8]) -> u64 {
-    let length = SipHash::array_length(attributes.all.len());
-    let keys = attributes.all.iter().map(|attribute| SipHash::of(attribute.key));
-    let values = attributes.all.iter().map(|attribute| hash_value(attribute.value));
+    let mut sorted = Vec::from_iter(&attributes.all);
+    sorted.sort_by_key(|attribute| attribute.key);
+    let length = SipHash::array_length(sorted.len());
+    let keys = sorted.iter().map(|attribute| SipHash::of(attribute.key));
+    let values = sorted.iter().map(|attribute| hash_value(attribute.value));
     let rest = [SipHash::of(&attributes.reported_dropped.to_le_bytes()), SipHash::of(schema_url)];
     keys.chain([length]).chain(values).chain(rest).fold(length, SipHash::and).0
 }

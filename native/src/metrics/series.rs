@@ -17,9 +17,8 @@ struct Series<'a> {
     id: u64,
     metric: &'a Metric<'a>,
     attributes: Attributes<'a>,
-    /// Unix milliseconds.
-    first_seen: i64,
     /// Unix nanoseconds.
+    first_point: u64,
     last_point: u64,
     /// The least and the greatest start time, in unix nanoseconds.
     starts: (u64, u64),
@@ -53,10 +52,8 @@ impl<'a> SeriesIndex<'a> {
         places: &mut HashMap<u64, usize>,
     ) -> Result<()> {
         let hours = self.hours.entry(metric.tenant()).or_default();
-        let (first_series, mut earliest) = (self.series.len(), u64::MAX);
         for message in &metric.points {
             let row = Row::<V>::read(metric, message)?;
-            earliest = earliest.min(row.point.time);
             if is_plausible(row.point.time, metric.received_at()) {
                 hours.insert(end_of_hour(row.point.time));
             }
@@ -64,16 +61,14 @@ impl<'a> SeriesIndex<'a> {
             let place = *places.entry(row.series).or_insert(self.series.len());
             if place == self.series.len() {
                 let attributes = read_attributes(message, V::ATTRIBUTES_FIELD)?;
-                let starts = (start, start);
-                self.series.push(Series { id: row.series, metric, attributes, first_seen: 0, last_point: 0, starts });
+                let (first_point, starts) = (row.point.time, (start, start));
+                self.series.push(Series { id: row.series, metric, attributes, first_point, last_point: 0, starts });
             }
             let series = &mut self.series[place];
+            series.first_point = series.first_point.min(row.point.time);
             series.last_point = series.last_point.max(row.point.time);
             series.starts = (series.starts.0.min(start), series.starts.1.max(start));
             rows.push(row);
-        }
-        for series in &mut self.series[first_series..] {
-            series.first_seen = first_seen(earliest, metric.received_at());
         }
         Ok(())
     }
@@ -102,7 +97,7 @@ impl<'a> SeriesIndex<'a> {
             .strings(attributes().map(|attribute| attribute.key))
             .strings(attributes().map(|attribute| attribute.value.text()));
         block.column("attribute_types", "String").strings(rows().map(|series| type_letters(&series.attributes)));
-        block.column("first_seen", MILLISECONDS).fixed(rows().map(|series| series.first_seen));
+        block.column("first_seen", MILLISECONDS).fixed(rows().map(|series| first_seen(series)));
         block.column("last_seen", MILLISECONDS).fixed(metrics().map(|metric| metric.received_at() / MILLISECOND));
         block.column("last_point", MILLISECONDS).fixed(rows().map(|series| to_milliseconds(series.last_point)));
         block.column("first_start", MILLISECONDS).fixed(rows().map(|series| to_milliseconds(series.starts.0)));
@@ -136,9 +131,10 @@ fn type_letters(attributes: &Attributes) -> Vec<u8> {
     attributes.stored().iter().map(|attribute| attribute.value.type_letter()).collect()
 }
 
-/// Returns the time of a metric's first point in unix milliseconds, or its arrival if that is earlier or the only
+/// Returns the time of a series' first point in unix milliseconds, or its arrival if that is earlier or the only
 /// plausible one.
-fn first_seen(earliest: u64, received_at: i64) -> i64 {
+fn first_seen(series: &Series) -> i64 {
+    let (earliest, received_at) = (series.first_point, series.metric.received_at());
     let arrival = received_at / MILLISECOND;
     if is_plausible(earliest, received_at) { to_milliseconds(earliest).min(arrival) } else { arrival }
 }

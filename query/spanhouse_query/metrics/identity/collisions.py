@@ -1,8 +1,4 @@
-"""The search for resources that would merge: they send a series with the same labels at the same time.
-
-If a sender varies the order of its attributes, each order counts as a series towards `max_series`, and a rate from
-rollups can miss the first points of each.
-"""
+"""The search for resources that would merge: they send a series with the same labels at the same time."""
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
@@ -36,7 +32,7 @@ INNER JOIN
 _MAX_PAIRS, _PAIRS_FOR_EACH_FACT = 1000, 20
 
 # The resources that share their labels with another one at the same time. If any two lifetimes overlap, two neighbours
-# in the order of their starts do. A resource has several ids if the order of its attributes varies.
+# in the order of their starts do. Equal attributes can have several ids, as with two schema URLs.
 _RIVALS = f"""
 SELECT arrayJoin(rival.4) AS id, rival.3 AS content, labels
 FROM

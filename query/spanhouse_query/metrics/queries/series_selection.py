@@ -67,8 +67,8 @@ async def select_series(
 async def _group_variants(reader: Reader, rows: Sequence[Mapping[str, Any]]) -> dict[int, tuple[int, ...]]:
     """Return all ids of a series by its first one, and none for its others.
 
-    The id depends on the order of the resource's attributes, which the OpenTelemetry Collector can vary, and on the
-    type of a Prometheus metric.
+    The id depends on the resource's schema URL, and on the type of a Prometheus metric. In the data of earlier
+    releases, it also depends on the order of the resource's attributes.
     """
     counts = Counter(row["signature"] for row in rows)
     signatures = {row["series"]: row["signature"] for row in rows if counts[row["signature"]] > 1}

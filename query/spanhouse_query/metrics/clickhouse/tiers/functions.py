@@ -112,7 +112,7 @@ def _increase_since_previous(aggregates: Aggregates) -> Floats:
     points = CounterPoint(aggregates["first_ts"][1:], aggregates["first_start_ts"][1:], first[1:])
     previous = CounterPoint(aggregates["ts"][:-1], aggregates["last_start_ts"][:-1], aggregates["last"][:-1])
     increases = first.copy()
-    # Aggregates overlap if a resource varies the order of its attributes. The negative difference removes the overlap.
+    # Aggregates overlap if a series alternates between several ids. The negative difference removes the overlap.
     overlaps = aggregates["first_ts"][1:] < aggregates["ts"][:-1]
     overlaps &= aggregates["first_start_ts"][1:] == aggregates["last_start_ts"][:-1]
     increases[1:] -= np.where(is_reset(points, previous) & ~overlaps, 0.0, previous.value)
