@@ -14,7 +14,7 @@ from spanhouse_storage.engine.write_counts import facts_of
 from spanhouse_query.metrics.clickhouse.matchers import filter_values
 from spanhouse_query.metrics.from_spans.definitions import SPAN_METRICS, SpanMetric
 from spanhouse_query.metrics.series.annotations import add_warning
-from spanhouse_query.metrics.series.labels import METRIC_NAME, Labels
+from spanhouse_query.metrics.series.labels import METRIC_NAME, KeepLabels, LabelKey, Labels
 from spanhouse_query.metrics.series.resource_labels import accepts_all
 from spanhouse_query.metrics.series.selector import Alternatives, Matcher
 from spanhouse_query.store_access.reader import Reader
@@ -89,15 +89,30 @@ async def add_jobs(reader: Reader, series: Sequence[Labels], alternatives: Alter
 async def warn_of_missing_labels(reader: Reader, metric: SpanMetric, alternatives: Alternatives) -> None:
     """Warn of matchers that would select other spans from a real connector."""
     for matcher in _restrictions(alternatives):
-        if matcher.name not in _LABELS:
-            add_warning(
-                f'{metric.name} is computed from spans, and has no label "{matcher.name}"; '
-                "for other attributes, use spanhouse_analyze or send the metrics of the Collector's connector"
-            )
-        elif matcher.name == "status_code" and metric.part in ("sum", "bucket"):
-            add_warning(f'{metric.name} is computed from spans of any status, and has no label "status_code"')
+        if _lacks_label(metric, alternatives, matcher.name):
+            _warn_of_missing_label(metric, matcher.name)
         elif matcher.name == "status_code" and len(await filter_values(reader, [_OK, _UNSET], [matcher])) == 1:
             add_warning(f"{metric.name} is computed from spans, and counts those with {_OK} as {_UNSET}")
+
+
+def warn_of_missing_groups(metric: SpanMetric, alternatives: Alternatives, key: LabelKey) -> None:
+    """Warn of labels by which a real connector could have several groups."""
+    for label in key.names if isinstance(key, KeepLabels) else ():
+        if label not in (METRIC_NAME, "le") and _lacks_label(metric, alternatives, label):
+            _warn_of_missing_label(metric, label)
+
+
+def _lacks_label(metric: SpanMetric, alternatives: Alternatives, label: str) -> bool:
+    if label == "status_code":
+        return choose_measure(metric, alternatives).part != "value"
+    return label not in _LABELS
+
+
+def _warn_of_missing_label(metric: SpanMetric, label: str) -> None:
+    add_warning(
+        f'{metric.name} is computed from spans, and has no label "{label}"; '
+        "use spanhouse_analyze, or send the metrics of the Collector's connector"
+    )
 
 
 def _restrictions(alternatives: Alternatives) -> Iterator[Matcher]:

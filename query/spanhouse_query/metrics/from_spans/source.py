@@ -11,7 +11,12 @@ from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.metrics.clickhouse.matchers import filter_label_values, filter_values
-from spanhouse_query.metrics.from_spans.connector import choose_measure, choose_names, warn_of_missing_labels
+from spanhouse_query.metrics.from_spans.connector import (
+    choose_measure,
+    choose_names,
+    warn_of_missing_groups,
+    warn_of_missing_labels,
+)
 from spanhouse_query.metrics.from_spans.counters import GROWTH_FUNCTIONS, RATES, windows_of
 from spanhouse_query.metrics.from_spans.counts import CountReader, Counts, needs_only_services
 from spanhouse_query.metrics.from_spans.coverage import NO_COVERAGE, Coverage
@@ -118,6 +123,9 @@ class SpanMetrics:
     async def evaluate(self, selection: Selection, query: WindowQuery, grouping: Grouping | None = None) -> Matrix:
         if query.plain.function in RATES:  # they are not extrapolated anyway
             query = query.plain
+        for metric, alternatives, coverage in _metrics_of(selection):
+            if grouping and metric.is_of_connector and not coverage.periods:
+                warn_of_missing_groups(metric, alternatives, grouping.key)
         evaluate = partial(self._evaluate, selection, grouping)
         has_rollups = any(metric.signal == "traces" for metric, _, _ in _metrics_of(selection))
         resolutions = self._timelines.resolutions if has_rollups else []

@@ -96,6 +96,24 @@ def test_matchers_that_need_a_real_connector_get_a_warning(service, tenant, sele
 
 
 @pytest.mark.parametrize(
+    ("query", "label"),
+    [
+        (f"sum by (http_route) (rate({CALLS}[2m]))", "http_route"),
+        (f"max by (host_name) ({CALLS})", "host_name"),
+        (f"sum by (le, status_code) (rate({DURATION}_bucket[2m]))", "status_code"),
+        (f"sum by (status_code) (rate({DURATION}_count[2m]))", "status_code"),
+        (f"sum by (status_code) (rate({DURATION}_count{{{FAILED}}}[2m]))", None),
+        (f"sum by (job, status_code, service_namespace) (rate({CALLS}[2m]))", None),
+        (f"sum without (http_route) (rate({CALLS}[2m]))", None),
+    ],
+)
+def test_grouping_by_a_missing_label_gets_a_warning(service, tenant, query, label):
+    answer = service.get(f"{API}/query", {"query": query, "time": at(2)}, tenant=tenant)
+
+    assert [f'no label "{label}"' in text for text in answer.get("warnings", [])] == ([True] if label else [])
+
+
+@pytest.mark.parametrize(
     ("selector", "names"),
     [
         (f'{{__name__=~".*{CALLS}"}}', {CALLS}),
