@@ -61,6 +61,11 @@ class SeriesConditions:
     def add(self, matchers: Iterable[Matcher]) -> None:
         self.conditions += [self._condition(matcher) for matcher in matchers]
 
+    def require_point_by(self, time: int) -> None:
+        """Leave out the series that begin after a time in unix milliseconds."""
+        self.conditions.append("first_seen <= fromUnixTimestamp64Milli({begun_by:Int64}, 'UTC')")
+        self.parameters["begun_by"] = time
+
     @property
     def sql(self) -> str:
         """All conditions as one SQL expression."""

@@ -26,7 +26,7 @@ from spanhouse_query.metrics.clickhouse.recent_series import MAX_CLOCK_SKEW
 from spanhouse_query.metrics.clickhouse.representatives import keep_representatives
 from spanhouse_query.metrics.clickhouse.series_ids import SeriesIds, SeriesSearch
 from spanhouse_query.metrics.clickhouse.series_metadata import CandidateSeries, StoredSeries, read_stored_series
-from spanhouse_query.metrics.clickhouse.target_info import select_target_info
+from spanhouse_query.metrics.clickhouse.target_info import has_begun, select_target_info
 from spanhouse_query.metrics.identity.identities import Identities
 from spanhouse_query.metrics.identity.services import read_renamings
 from spanhouse_query.metrics.series.labels import METRIC_NAME, Identity, Labels, identity
@@ -86,7 +86,7 @@ async def select_series(
 async def _find_matches(
     search: SeriesSearch, selector: Selector, parts: Sequence[NamedPart], identities: Identities, named: NamedLabels
 ) -> _Matches:
-    matches = _Matches(is_complete=selector.listed is None)
+    matches = _Matches(is_complete=selector.listed is None and search.begun_by is None)
     for matchers in selector.alternatives:
         label_matchers = [matcher for matcher in matchers if matcher.name != METRIC_NAME and not accepts_all(matcher)]
         named_parts = await select_parts(search.reader, parts, matchers)
@@ -97,13 +97,16 @@ async def _find_matches(
                 matches.is_complete = False
             if kind == "info":
                 arrived_since = search.points_from - MAX_CLOCK_SKEW
-                matches.target_infos += await select_target_info(
+                infos = await select_target_info(
                     search.reader, series_matchers, arrived_since, identities.replicated_jobs, named
                 )
+                matches.target_infos += [info for info in infos if has_begun(info, search.begun_by)]
             else:
                 has_remote_write = any(part.metric.unit == REMOTE_WRITE for part in group)
                 conditions = SeriesConditions(identities, named.long_names, has_remote_write=has_remote_write)
                 conditions.add(series_matchers)
+                if search.begun_by is not None:
+                    conditions.require_point_by(search.begun_by)
                 if selector.listed is not None:
                     keep_representatives(conditions, selector.listed, parts)
                 ids = await search.find(sorted({part.metric.name for part in group}), conditions)

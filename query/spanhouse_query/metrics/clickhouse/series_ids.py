@@ -44,7 +44,7 @@ class SeriesSearch:
     """A search among the series that have data points since `points_from` (unix milliseconds).
 
     limit: a search returns at most one more series. versions: the current result of `read_versions`, or an empty
-    mapping to search without the cache.
+    mapping to search without the cache. begun_by: if set, series whose first point is later are left out.
     """
 
     reader: Reader
@@ -52,6 +52,7 @@ class SeriesSearch:
     points_from: int
     limit: int
     versions: Mapping[Metric, Version]
+    begun_by: int | None = None
 
     async def find(self, metrics: Sequence[str], conditions: SeriesConditions) -> SeriesIds:
         """Return the series of the metrics with these stored names that satisfy the conditions."""

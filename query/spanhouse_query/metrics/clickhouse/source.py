@@ -5,7 +5,7 @@ from dataclasses import replace
 from functools import partial
 
 from anyio import to_thread
-from spanhouse_runtime.units import MILLISECOND_NS
+from spanhouse_runtime.units import MILLISECOND_NS, MINUTE_MS
 
 from spanhouse_query.metrics.clickhouse.catalogue import NamedPart, Version, named_parts, read_catalogue, read_versions
 from spanhouse_query.metrics.clickhouse.evaluation import Evaluation, split_into_batches
@@ -51,6 +51,7 @@ class StoredMetrics:
 
     budget: limits what all evaluations together may read. cache: holds selected series and results of past hours.
     parts: the metrics that selectors can match, if the caller knows them already.
+    lists_series: whether the caller shows selected series without reading their points.
     """
 
     def __init__(
@@ -59,8 +60,11 @@ class StoredMetrics:
         budget: Budget | None = None,
         cache: TenantCache | None = None,
         parts: Sequence[NamedPart] | None = None,
+        *,
+        lists_series: bool = False,
     ) -> None:
         self._parts = parts
+        self._lists_series = lists_series
         self._reader = reader
         self._budget = budget or Budget()
         self._cache = cache
@@ -76,6 +80,9 @@ class StoredMetrics:
         versions = await self._read_versions(selector, since) if self._parts is None else {}
         cache = self._cache or self._reader.cache
         search = SeriesSearch(self._reader, cache, since, _MAX_SERIES, versions)
+        # The present of a client lies a little in the past. Versions do not show an earlier point of a series.
+        if self._lists_series and end < self._reader.now // MILLISECOND_NS - MINUTE_MS:
+            search = replace(search, versions={}, begun_by=max(0, end))
         parts = self._parts or list(named_parts(versions))
         if versions:
             await self._warn_of_refusals(selector, parts, start, end)

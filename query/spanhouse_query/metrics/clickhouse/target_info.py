@@ -51,7 +51,7 @@ async def select_target_info(
     and `instance` are left out. `Series.resource` holds when the resource was first and last seen,
     and when a restarted process replaced it.
     """
-    # A resource is stored several times if it sends its attributes in a different order.
+    # Equal attributes can have several ids, as with two schema URLs.
     rows_by_labels: dict[Identity, list[Mapping[str, Any]]] = defaultdict(list)
     for row in await reader.rows(_RESOURCES, seen_from=seen_from):
         resource = row["attributes"]
@@ -71,6 +71,11 @@ async def select_target_info(
         selected = await filter_values(reader, sorted(values), [matcher])
         series = [s for s in series if s.labels.get(matcher.name, "") in selected]
     return series
+
+
+def has_begun(series: Series, time: int | None) -> bool:
+    """Return whether a series of `target_info` has a sample by a time in unix milliseconds. None stands for now."""
+    return time is None or int(series.resource["since"]) <= time
 
 
 def _series(labels: Labels, rows: Sequence[Mapping[str, Any]]) -> Series:

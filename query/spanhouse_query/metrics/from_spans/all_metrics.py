@@ -34,7 +34,7 @@ class AllMetrics:
 
     def __init__(self, context: RequestContext, *, listing: bool = False) -> None:
         self._context = context
-        self._received_metrics = StoredMetrics(context.reader, cache=context.cache)
+        self._received_metrics = StoredMetrics(context.reader, cache=context.cache, lists_series=listing)
         self._from_spans = SpanMetrics(context, lists_series=listing)
 
     async def catalogue(self) -> Sequence[CatalogueEntry]:

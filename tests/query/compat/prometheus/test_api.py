@@ -8,7 +8,8 @@ from jsonschema import Draft202012Validator
 from opentelemetry.proto.metrics.v1.metrics_pb2 import Exemplar
 from spanhouse_query.metrics.promql.formatting import format_number, format_numbers
 
-from tests.query.metrics.ingest import feed
+from tests.query.metrics.identity.resources import level, request_of
+from tests.query.metrics.ingest import feed, feed_requests
 from tests.query.metrics.promql_queries import API, at
 from tests.support.metrics import counter, gauge, number
 from tests.support.spans import SECOND, key_values
@@ -129,6 +130,28 @@ def test_limit_parameter_limits_series(service, tenant):
     parameters = {"query": "g", "time": at(60) / SECOND, "limit": 2}
 
     assert len(service.get(f"{API}/query", parameters, tenant=tenant)["data"]["result"]) == 2
+
+
+def test_lists_leave_out_series_that_begin_after_the_end(service, tenant):
+    def send(*pods):
+        metrics = [({"service.name": "web", "k8s.pod.name": pod}, [level(1, seconds=[time])]) for pod, time in pods]
+        feed_requests(service, tenant, [request_of(metrics)])
+
+    def list_pods(end):
+        def get(path, metric):
+            parameters = {"match[]": f'{metric}{{k8s_pod_name=~".*"}}', "start": at(-3600) / SECOND, "end": end}
+            return service.get(f"{API}{path}", parameters, tenant=tenant)["data"]
+
+        pods = get("/label/k8s_pod_name/values", "level")
+        for metric in ("level", "target_info"):
+            assert sorted(labels["k8s_pod_name"] for labels in get("/series", metric)) == pods
+        assert ("k8s_pod_name" in get("/labels", "level")) == bool(pods)
+        return pods
+
+    send(("new", 0), ("old", 0), ("old", -1200))
+    assert [list_pods(at(end) / SECOND) for end in (-1800, -1200, 0)] == [[], ["old"], ["new", "old"]]
+    send(("new", -1500))
+    assert list_pods(at(-1200) / SECOND) == ["new", "old"]
 
 
 def test_invalid_tenant_is_error(service):
