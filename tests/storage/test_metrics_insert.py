@@ -22,6 +22,7 @@ from tests.support.metrics import (
     number,
     summary,
 )
+from tests.support.shortening import LIMIT, shortened
 from tests.support.spans import MILLISECOND, SECOND, key_values
 
 pytestmark = pytest.mark.slow
@@ -176,7 +177,7 @@ def test_attributes_of_series_are_stored_as_text(store, tmp_path):
         "short": "é" * 63,
         "long": "é" * 64,
         "longer": "x" * 16_384,
-        "cut": "é" * 40_000,
+        "cut": "é" * (LIMIT // 2 + 1),
         "yes": True,
         "no": False,
         "zero": 0,
@@ -192,7 +193,7 @@ def test_attributes_of_series_are_stored_as_text(store, tmp_path):
     (series,) = store.rows("SELECT attributes, attribute_types FROM metric_series")
 
     text = {name: str(value).lower() if isinstance(value, bool) else str(value) for name, value in attributes.items()}
-    others = {"cut": "é" * 32_768, "absent": "", "bytes": "YWJj"}
+    others = {"cut": shortened(attributes["cut"]), "absent": "", "bytes": "YWJj"}
     assert series["attributes"] == text | others
     assert series["attribute_types"] == "sssssbbiiidnx"
 
