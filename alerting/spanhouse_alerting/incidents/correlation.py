@@ -294,9 +294,11 @@ def _assign(alert: Alert, incident_id: str, cases: dict[str, Case], now: int) ->
     former = cases[alert.incident].incident if alert.incident in cases else None
     since = former.provisional_since if former else None
     if since is None:
-        # An alert that follows its origin falls under the acknowledgement there, as a new one would.
-        moved_at = 0 if former and not former.merged_into else now
-        return replace(alert, incident=incident_id, first_incident=first_incident, moved_at=moved_at)
+        moved = replace(alert, incident=incident_id, first_incident=first_incident)
+        if former and not former.merged_into:
+            # An alert that follows its origin falls under the acknowledgement and silences there, as a new one would.
+            return replace(moved, moved_at=0, merged_from=())
+        return replace(moved, moved_at=now, merged_from=(*alert.merged_from, alert.incident))
     may_be_announced = now - since >= CAUSE_WAIT
     return replace(alert, incident=incident_id, first_incident=first_incident if may_be_announced else "")
 

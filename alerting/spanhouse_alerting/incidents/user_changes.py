@@ -1,7 +1,7 @@
 """How the leader carries out the requests of users.
 
 Two merged incidents get the id of the older one. An acknowledged or silenced incident never passes on its id, because
-its acknowledgement or silence would then cover more alerts.
+its acknowledgement or silence would then cover more alerts. Both go on for the alerts that they covered.
 """
 
 from dataclasses import replace

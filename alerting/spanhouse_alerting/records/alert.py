@@ -100,8 +100,9 @@ class Alert(Record):
     incident: id of its incident. false_since: since when it fires only because of `keep_firing_for`. missing_since:
     since when its series are missing. ends_at: when an alert of another program resolves unless it is sent again.
     recent_firings: when it began to fire in the last hour. rule: id of the rule that evaluates it. first_incident: the
-    one that it had before a merge moved it. moved_at: when a merge last did. former_names: of the queues
-    and databases in its labels.
+    one that it had before a merge moved it. moved_at: when a merge last did. merged_from: the ids that its
+    incident had before merges, by which silences still find it. former_names: of the queues and databases in its
+    labels.
 
     service_labels: the team and environment of its service when it began. They are no part of its identity.
     """
@@ -123,6 +124,7 @@ class Alert(Record):
     incident: str = ""
     first_incident: str = ""
     moved_at: int = 0
+    merged_from: tuple[str, ...] = ()
     false_since: int | None = None
     missing_since: int | None = None
     ends_at: int | None = None
@@ -179,7 +181,8 @@ class Alert(Record):
         name = INCIDENT_LABEL if "incident" in self.labels else "incident"
         labels = self.all_labels
         labels = {**labels, name: self.incident} if self.incident and name not in labels else labels
-        return RenamedLabels(labels, self.former_names) if self.former_names else labels
+        former_names = (*self.former_names, *(FormerName(name, former, is_split=False) for former in self.merged_from))
+        return RenamedLabels(labels, former_names) if former_names else labels
 
 
 def last_resolution(alerts: Iterable[Alert]) -> Resolution | None:

@@ -161,7 +161,7 @@ class Router:
 
     def routing(self, key: str, alert: Alert) -> Routing:
         """Return the routing of the alert with a fingerprint, from the cache if possible."""
-        cache_key = key, alert.incident, alert.former_names, *alert.service_labels.items()
+        cache_key = key, alert.incident, alert.merged_from, alert.former_names, *alert.service_labels.items()
         routing = self._routings.get(cache_key)
         if routing is None:
             if len(self._routings) >= _MAX_CACHED:

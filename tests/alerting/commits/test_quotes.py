@@ -16,7 +16,7 @@ from spanhouse_runtime.type_aliases import resolve
 IDS = {
     "AcceptedLevel": "name",
     "Acknowledgement": "target",
-    "Alert": "incident first_incident",
+    "Alert": "incident first_incident merged_from",
     "Announcement": "fingerprint announced left",
     "Attempt": "integration integration_id",
     "BaselineModel": "digest expected margins",

@@ -273,11 +273,12 @@ def test_handled_incident_is_not_merged_automatically(system, handle):
         (None, None, set()),
         (acknowledge, None, {"a"}),
         (None, acknowledge, {"b"}),
-        (silence, None, set()),
-        (acknowledge, silence, {"a"}),
+        (silence, None, {"a"}),
+        (None, silence, {"b"}),
+        (acknowledge, silence, {"a", "b"}),
     ],
 )
-def test_merge_by_a_user_extends_no_acknowledgement_or_silence(system, first, second, handled):
+def test_merge_by_a_user_neither_ends_nor_extends_an_acknowledgement_or_silence(system, first, second, handled):
     system.correlate(firing("Errors", "a", at=NOW - 1), firing("Slow", "b", severity="critical"))
     a, b = system.incidents
     system.state.apply([handle(incident) for handle, incident in ((first, a), (second, b)) if handle])
@@ -291,6 +292,19 @@ def test_merge_by_a_user_extends_no_acknowledgement_or_silence(system, first, se
     assert {note.text for note in incident.notes} == {
         f"Merged with {part.id} by ann: {part.title}" for part in (a, b) if part.id != incident.id
     }
+
+
+def test_silence_follows_its_alerts_through_merges_until_they_are_split_off(system):
+    alerts = [firing("Errors", name, at=NOW - number) for number, name in enumerate("cba")]
+    system.correlate(*alerts)
+    a, b, c = sorted(system.incidents, key=lambda incident: incident.services)
+
+    system.correlate(silence(c), request("merge", b, other=c.id), now=NOW + 1)
+    system.correlate(request("merge", a, other=b.id), now=NOW + 2)
+    assert (len(system.incidents), handled_services(system)) == (1, {"c"})
+
+    system.correlate(request("split", a, alerts=(alerts[0].key,)), now=NOW + 3)
+    assert (len(system.incidents), handled_services(system)) == (2, set())
 
 
 def test_acknowledgement_that_the_leader_sees_only_after_a_merge_is_not_extended(system):
