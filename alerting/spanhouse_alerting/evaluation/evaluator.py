@@ -12,8 +12,8 @@ evaluated for 12:00, a call at 12:03:20 evaluates 12:01, 12:02 and 12:03. Each c
 
 Times are in milliseconds.
 
-Two things differ while missed evaluations are made up: a rule that reads its own series sees only the samples from
-before the gap, and `missing_data` does not apply to subqueries.
+Two things differ while missed evaluations are made up: a rule sees its own alerts in `ALERTS` as they were before the
+gap, and `missing_data` does not apply to subqueries.
 """
 
 import time
@@ -152,6 +152,8 @@ class RuleEvaluator:
         versions = await add_former_names(self._queries, now, tracker.versions)
 
         changed_groups = {alert.group for alert in tracker.versions}
+        # Such a rule must not repeat an instant, because it would read the result of the first time.
+        changed_groups |= {job.rule.group for job in jobs if job.rule.reads_own_series}
         changes = [new for new in statuses if new.key in changed_groups or _is_update(new, committed.get(new.key))]
         # This is what the state will show if the commit succeeds. `_status` checks it.
         self._committed_at = {key: status.attempted_at for key, status in committed.items()}

@@ -65,6 +65,17 @@ class Job:
         steps = self.instants.offset(self.offset)
         return steps if steps.count > 1 else Steps.at(steps.start)
 
+    @property
+    def can_continue(self) -> bool:
+        """Whether the evaluated job can go on with later instants in the same round."""
+        return self.status.waits_since is None and not self.has_timed_out
+
+    def take_first(self, instants: Steps) -> Steps | None:
+        """Make the first of some instants the only one of the job, and return the others."""
+        self.instants = replace(instants, end=instants.start)
+        self.waits_since = self.waits_since and instants.start
+        return instants.split(1)[1]
+
     def plan(self) -> list[Read]:
         """Return what the rule will read, by evaluating it without data. Errors are left to `evaluate`.
 

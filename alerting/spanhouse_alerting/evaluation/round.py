@@ -2,6 +2,7 @@
 
 import logging
 import math
+import time
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
@@ -45,6 +46,8 @@ logger = logging.getLogger("spanhouse.alerts")
 
 _BATCH_SIZE = 1000
 """Jobs whose series are in memory at the same time."""
+_MAX_STEPWISE_SECONDS = 10.0
+"""For how long a stage makes up instants one by one, which delays all alerts of the round."""
 
 
 @dataclass(slots=True)
@@ -63,6 +66,7 @@ class Round:
     failing: set[Selector] = field(default_factory=set)
     unusual: UnusualReader = field(default_factory=UnusualReader)
     statuses: dict[str, RuleStatus] = field(default_factory=dict)
+    _reader: SharedReader | None = None
     _memory: MemoryRecorder = field(default_factory=MemoryRecorder)
     _template_queries: dict[tuple[str, int], list[tuple[Labels, float]] | str] = field(default_factory=dict)
 
@@ -70,28 +74,46 @@ class Round:
         """Evaluate the jobs, which gives each a status. Raises StoreError if no rule can be evaluated."""
         for rule in (job.rule for job in jobs if has_two_languages(job.rule.definition.expr)):
             await self._choose_language(rule)
-        reader = None
         # Neighbours read the same metrics.
         ordered = sorted(jobs, key=lambda job: (job.rule.stage, job.rule.names or ()))
         for _, of_stage in groupby(ordered, key=lambda job: job.rule.stage):
-            reader = reader or await self._open_reader(jobs)
             stage = list(of_stage)
-            recorded: dict[Job, RuleResult] = {}
-            for first in range(0, len(stage), _BATCH_SIZE):
-                batch, reads = await to_thread.run_sync(
-                    self._plan, stage[first : first + _BATCH_SIZE], reader.catalogue
-                )
-                if batch:
-                    results = await reader.read_all(reads)
-                    # Each job has its own time limit. This budget only tells the thread of a cancellation.
-                    with self.queries.context(self.now, seconds=math.inf) as context:
-                        evaluate = partial(self._evaluate_all, batch, reader, results, context.reader)
-                        recorded |= await run_in_worker(evaluate)
-            if await self._record(recorded) and any(
-                job.rule.definition.record not in reader.catalogue for job in recorded
-            ):
-                reader = None
+            await self._run_stage(stage, jobs)
             self.statuses |= {job.rule.id: job.status for job in stage}
+
+    async def _run_stage(self, stage: Sequence[Job], all_jobs: Sequence[Job]) -> None:
+        """Evaluate jobs that do not read each other.
+
+        A rule such as `total = total + new` needs its result for 12:01 to compute 12:02. So it takes one instant at a
+        time. If time runs out, its other instants wait for the next round, and so do the rules that read it.
+        """
+        later: dict[Job, Steps | None] = {}
+        for job in stage:
+            if self.recorder and job.rule.reads_own_series:
+                later[job] = job.take_first(job.instants)
+        await self._run_jobs(stage, all_jobs)
+        deadline = time.monotonic() + _MAX_STEPWISE_SECONDS
+        while unfinished := {job: rest for job, rest in later.items() if rest and job.can_continue}:
+            if time.monotonic() >= deadline:
+                for job, rest in unfinished.items():
+                    job.status = replace(job.status, waits_since=rest.start)
+                return
+            later = {job: job.take_first(rest) for job, rest in unfinished.items()}
+            await self._run_jobs(list(later), all_jobs)
+
+    async def _run_jobs(self, jobs: Sequence[Job], all_jobs: Sequence[Job]) -> None:
+        reader = self._reader = self._reader or await self._open_reader(all_jobs)
+        recorded: dict[Job, RuleResult] = {}
+        for first in range(0, len(jobs), _BATCH_SIZE):
+            batch, reads = await to_thread.run_sync(self._plan, jobs[first : first + _BATCH_SIZE], reader.catalogue)
+            if batch:
+                results = await reader.read_all(reads)
+                # Each job has its own time limit. This budget only tells the thread of a cancellation.
+                with self.queries.context(self.now, seconds=math.inf) as context:
+                    evaluate = partial(self._evaluate_all, batch, reader, results, context.reader)
+                    recorded |= await run_in_worker(evaluate)
+        if await self._record(recorded) and any(job.rule.definition.record not in reader.catalogue for job in recorded):
+            self._reader = None
 
     async def _choose_language(self, rule: PreparedRule) -> None:
         """Set the expression of a rule. After an error, such as for too many series, it keeps its language."""

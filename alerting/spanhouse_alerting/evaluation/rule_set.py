@@ -44,6 +44,11 @@ class PreparedRule:
         return () if isinstance(self.expression, str) else self.expression.names
 
     @property
+    def reads_own_series(self) -> bool:
+        """Whether it is a recording rule whose result at one instant is an input at the next."""
+        return self.definition.record in (self.names or ())
+
+    @property
     def is_builtin(self) -> bool:
         return self.group.startswith(f"{BUILTIN};")
 

@@ -1,4 +1,5 @@
 import pytest
+from spanhouse_alerting.evaluation import round as round_module
 from spanhouse_alerting.evaluation.promql import evaluate_expression
 from spanhouse_alerting.evaluation.replay import replay
 from spanhouse_query.metrics.series import Steps
@@ -9,6 +10,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 HIGH = {"alert": "High", "expr": "load > 5"}
 COPY = {"record": "shop:load", "expr": "load"}
+TICKS = {"record": "shop:ticks", "expr": "(sum(shop:ticks) or vector(0)) + 1"}
 LATEST = [
     {"record": "shop:last", "expr": "max(load) or max(last_over_time(shop:last[3m]))"},
     {"alert": "Last", "expr": "shop:last > 5"},
@@ -55,6 +57,33 @@ async def test_readers_wait_for_rule_that_reads_itself(scenario, minutes):
     scenario.groups = {"shop": group(*LATEST)}
     await scenario.evaluate(*minutes)
     assert scenario.episodes("Last") == [(1, 1, None)]
+
+
+@pytest.mark.parametrize("minutes", [range(8), (0, 7), (7,)], ids=["steady", "catch-up", "new"])
+async def test_rule_that_reads_itself_sees_each_of_its_samples(scenario, minutes):
+    scenario.groups = {"shop": group(TICKS)}
+    await scenario.evaluate(*minutes)
+    ticks = [await values(scenario, "shop:ticks", minute) for minute in range(minutes[0], 8)]
+    assert ticks == [[number + 1] for number in range(8 - minutes[0])]
+
+
+async def test_next_leader_repeats_no_instant_of_a_rule_that_reads_itself(scenario):
+    scenario.groups = {"shop": group(TICKS)}
+    await scenario.evaluate(0, 1, 2)
+    scenario.restart()
+    await scenario.evaluate(3)
+    assert await values(scenario, "shop:ticks", 3) == [4]
+
+
+async def test_rule_that_reads_itself_continues_in_the_next_round_if_time_runs_out(scenario, monkeypatch):
+    scenario.groups = {"shop": group(TICKS, {"alert": "Many", "expr": "shop:ticks > 3"})}
+    await scenario.evaluate(0)
+    with monkeypatch.context() as patch:
+        patch.setattr(round_module, "_MAX_STEPWISE_SECONDS", 0)
+        await scenario.evaluate(4)
+    assert await values(scenario, "shop:ticks", 4) == [2]
+    await scenario.evaluate(5)
+    assert (await values(scenario, "shop:ticks", 5), scenario.episodes("Many")) == ([6], [(3, 3, None)])
 
 
 async def test_replay_waits_for_rule_that_reads_itself(scenario):
