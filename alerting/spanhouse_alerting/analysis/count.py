@@ -1,4 +1,9 @@
-"""Counters of the spans or log records that match a filter."""
+"""Counters of the spans or log records that match a filter.
+
+The run for the minute 12:05 counts the spans that ended in it, and notes the newest stored segment. If a later segment
+has a span that ended at 12:05 or before, the run for 12:06 adds that span to its minute. So each run takes what is
+stored and has ended, except for what was both at the run before.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -24,7 +29,7 @@ from spanhouse_query.interface.filters import (
 from spanhouse_query.interface.series import METRIC_NAME, label_name
 from spanhouse_query.interface.tenant_data import TenantQueries, TimeRange
 from spanhouse_runtime.config_file import Duration
-from spanhouse_runtime.units import DAY_MS, MILLISECOND_NS, MINUTE_MS
+from spanhouse_runtime.units import DAY_MS, HOUR_MS, MILLISECOND_NS, MINUTE_MS, MINUTE_S, SECOND_MS, SECOND_NS
 from spanhouse_storage.semantics.span_columns import START_NS
 
 from spanhouse_alerting.analysis.base import DELAY, ConfiguredAnalysis, Result, Sample, SeriesName
@@ -35,6 +40,8 @@ from spanhouse_alerting.records.state import TenantState
 
 _MINUTES_PER_RUN = 10
 _MAX_DELAY = 3 * MINUTE_MS
+_MAX_LATENESS = HOUR_MS
+"""Older data is an import, which must not look like a burst."""
 _MAX_LABEL_LENGTH = 200
 _OVERFLOW_KEY = 0
 _OVERFLOW_LABELS = {"otel_metric_overflow": "true"}
@@ -55,18 +62,40 @@ FROM
 )
 GROUP BY key, minute
 """
+# A correction of its spans gives a segment further rows.
+_SEGMENTS_SQL = """
+SELECT arrived, toUnixTimestamp64Milli(min(stored)) AS stored_at, groupUniqArray(toUInt32(minute)) AS minutes
+FROM {arrivals} WHERE tenant = {{tenant:String}} AND minute >= toDateTime({{earliest:UInt32}}, 'UTC') GROUP BY arrived
+"""
+_PROGRESS_SQL = """
+SELECT max(stored_at) AS stored_until, groupUniqArrayArrayIf(minutes, stored_at > {{seen:Int64}}) AS new_minutes
+FROM ({segments})
+"""
+_IS_STORED_BY = "arrived IN (SELECT arrived FROM ({segments}) WHERE stored_at <= {{{time}:Int64}})"
+_DUE_SQL = """
+SELECT groups, weight, greatest(own_minute, {{start:Int64}}) AS minute FROM ({rows})
+WHERE own_minute < {{until:Int64}} AND (own_minute >= {{start:Int64}} OR NOT was_stored)
+"""
+# A late span may repeat one that was counted, so all its copies are read.
 _SPANS_SQL = """
-SELECT [{groups}]::Array(String) AS groups, adjusted_count AS weight,
-    intDiv({start} + duration, 60000000000)::Int64 * 60000 AS minute
+SELECT [{groups}]::Array(String) AS groups, adjusted_count AS weight, {was_stored} AS was_stored,
+    intDiv({start} + duration, 60000000000)::Int64 * 60000 AS own_minute
 FROM spans_v2
-WHERE {where} AND duration <= {{max_duration:UInt64}} AND minute >= {{first_minute:Int64}} AND minute < {{until:Int64}}
+WHERE {where} AND ({in_minutes}) AND {is_stored}
+    AND ({{max_duration:UInt64}} = 0 OR duration <= {{max_duration:UInt64}})
+    AND (own_minute >= {{start:Int64}} OR span_id IN (
+        SELECT span_id FROM spans_v2 WHERE tenant = {{tenant:String}} AND ({in_minutes})
+            AND ts < fromUnixTimestamp64Milli({{start:Int64}}, 'UTC') AND NOT ({was_stored})))
+ORDER BY was_stored DESC
 LIMIT 1 BY trace_id, span_id, kind
 """
 _LOGS_SQL = """
-SELECT [{groups}]::Array(String) AS groups, 1 AS weight, intDiv(toUnixTimestamp(ts), 60)::Int64 * 60000 AS minute
+SELECT [{groups}]::Array(String) AS groups, 1 AS weight, {was_stored} AS was_stored,
+    intDiv(toUnixTimestamp(ts), 60)::Int64 * 60000 AS own_minute
 FROM logs
-WHERE {where}
+WHERE {where} AND ({in_minutes}) AND {is_stored}
 """
+_ARRIVALS = {"spans": "arrivals", "logs": "log_arrivals"}
 _SUBJECTS = {"spans": SPAN, "logs": LOG}
 
 
@@ -84,6 +113,8 @@ class GroupTotal:
 class CountTotals(Record):
     """The counters of a count, which include the spans that ended before `until`.
 
+    stored_until: when the newest of their segments was stored, by the clock of the store. None before the first run.
+
     Time and totals are committed together, after the samples are stored. If the leader fails in between, the next one
     adds the same minutes to the same totals, so no span counts twice.
     """
@@ -93,6 +124,7 @@ class CountTotals(Record):
     analysis: str
     group_by: tuple[str, ...]
     until: int
+    stored_until: int | None = None
     groups: tuple[GroupTotal, ...] = ()
 
     @property
@@ -108,9 +140,10 @@ class Count(ConfiguredAnalysis):
     """A counter `NAME_total` of the spans that match the filter `q`, with a sample for each minute.
 
     A span counts in the minute in which it ends, for all spans that it represents. Each minute is counted once, `delay`
-    after its end. Spans that are stored later, or that take longer than `max_duration`, are not counted. Minutes that
-    were missed are counted afterwards, unless the interruption lasts for a day.
+    after its end. A span that is stored later, by up to an hour, counts in the next minute that is still open. Minutes
+    that were missed are counted afterwards, unless the interruption lasts for a day.
 
+    max_duration: longer spans are not counted.
     signal: with `logs`, log records are counted instead, each in the minute of its time.
     group_by: fields and attributes that become labels. max_groups: further groups count together, in the series with
     `otel_metric_overflow="true"`. A group without spans for a day gives up its series.
@@ -124,7 +157,7 @@ class Count(ConfiguredAnalysis):
     group_by: tuple[str, ...] = ()
     max_groups: int = Field(100, ge=1, le=1000)
     delay: Duration = DELAY
-    max_duration: Duration = 15 * MINUTE_MS
+    max_duration: Duration | None = None
 
     @field_validator("q")
     @classmethod
@@ -151,7 +184,9 @@ class Count(ConfiguredAnalysis):
 
     @field_validator("max_duration")
     @classmethod
-    def _check_max_duration(cls, duration: int, info: ValidationInfo) -> int:
+    def _check_max_duration(cls, duration: int | None, info: ValidationInfo) -> int | None:
+        if duration is None:
+            return None
         if info.data.get("signal") == "logs":
             raise ValueError("max_duration only applies to spans")
         if not 0 < duration <= DAY_MS:
@@ -172,7 +207,8 @@ class Count(ConfiguredAnalysis):
         groups = {group.key: group for group in totals.groups if group.increased_at > until - DAY_MS}
         increases: dict[tuple[int, int], float] = {}
         samples: list[Sample] = []
-        for row in await self._read(queries, totals.until, until, [*groups.keys() - {_OVERFLOW_KEY}], now):
+        rows, stored_until = await self._read(queries, totals, until, [*groups.keys() - {_OVERFLOW_KEY}], now)
+        for row in rows:
             key = int(row["key"])
             increases[key, int(row["minute"])] = row["spans"]
             if key not in groups:
@@ -189,34 +225,60 @@ class Count(ConfiguredAnalysis):
                 samples.append(self._sample({}, minute + MINUTE_MS, 0.0))
         summary = f"{self.name} has more than {self.max_groups} groups; the others are counted together"
         findings = [Finding(type=self.type, category="overflow", summary=summary)] if _OVERFLOW_KEY in groups else []
-        totals = replace(totals, until=until, groups=tuple(groups.values()))
+        totals = replace(totals, until=until, stored_until=stored_until, groups=tuple(groups.values()))
         return Result(findings, samples, [totals], next_at=until + MINUTE_MS + self.delay)
 
     async def _read(
-        self, queries: TenantQueries, start: int, until: int, known: Sequence[int], now: int
-    ) -> list[dict[str, Any]]:
-        """Return the number of spans or records by group and minute. known: keys of the groups that have a series."""
-        bind, subject = Bindings("group"), _SUBJECTS[self.signal]
-        values = (value_of(name, bind, subject) for name in _parse_groups(self.group_by, subject).values())
-        # A value begins with a letter for its type.
-        groups = ", ".join(f"toValidUTF8(substringUTF8({value}, 2, {_MAX_LABEL_LENGTH}))" for value in values)
-        sql, lead = (_LOGS_SQL, 0) if subject is LOG else (_SPANS_SQL, self.max_duration)
-        starts = TimeRange((start - lead) * MILLISECOND_NS, until * MILLISECOND_NS)
+        self, queries: TenantQueries, totals: CountTotals, until: int, known: Sequence[int], now: int
+    ) -> tuple[list[dict[str, Any]], int | None]:
+        """Return the number of new spans or records by group and minute, and the next `stored_until`.
+
+        known: keys of the groups that have a series.
+        """
+        start = totals.until
+        if until == start:
+            return [], totals.stored_until
+        segments = _SEGMENTS_SQL.format(arrivals=_ARRIVALS[self.signal])
+        earliest = (start - _MAX_LATENESS) // SECOND_MS
         with queries.context(now) as context:
+            reader, seen = context.reader, totals.stored_until
+            (progress,) = await reader.rows(_PROGRESS_SQL.format(segments=segments), earliest=earliest, seen=seen or 0)
+            first = (start - MINUTE_MS) // SECOND_MS  # a short span is stored by its start
+            late = [] if seen is None else [minute for minute in progress["new_minutes"] if minute < first]
+            time_range = TimeRange(min([first, *late]) * SECOND_NS, until * MILLISECOND_NS)
             where: Condition | SpanFilter
-            if subject is LOG:
-                where = await build_log_filter(context.reader, starts, q=self.q)
+            if self.signal == "logs":
+                where = await build_log_filter(reader, time_range, q=self.q)
             else:
-                where = await build_span_filter(context.reader, starts, q=self.q)
-            return await context.reader.rows(
-                _SQL.format(rows=sql.format(groups=groups, where=where.sql, start=START_NS)),
+                where = await build_span_filter(reader, time_range, q=self.q)
+            bind = Bindings("group")
+            rows = await reader.rows(
+                self._build_statement(where.sql, _in_minutes(first, late), segments, bind),
                 where.parameters | bind.parameters,
                 known=known,
                 free=max(0, self.max_groups - len(known)),
-                max_duration=self.max_duration * MILLISECOND_NS,
-                first_minute=start,
+                max_duration=(self.max_duration or 0) * MILLISECOND_NS,
+                start=start,
                 until=until,
+                earliest=earliest,
+                seen=progress["stored_until"] if seen is None else seen,
+                stored_until=progress["stored_until"],
             )
+        return rows, progress["stored_until"]
+
+    def _build_statement(self, where: str, in_minutes: str, segments: str, bind: Bindings) -> str:
+        subject = _SUBJECTS[self.signal]
+        values = (value_of(name, bind, subject) for name in _parse_groups(self.group_by, subject).values())
+        rows = (_LOGS_SQL if subject is LOG else _SPANS_SQL).format(
+            # A value begins with a letter for its type.
+            groups=", ".join(f"toValidUTF8(substringUTF8({value}, 2, {_MAX_LABEL_LENGTH}))" for value in values),
+            where=where,
+            in_minutes=in_minutes,
+            start=START_NS,
+            was_stored=_IS_STORED_BY.format(segments=segments, time="seen"),
+            is_stored=_IS_STORED_BY.format(segments=segments, time="stored_until"),
+        )
+        return _SQL.format(rows=_DUE_SQL.format(rows=rows))
 
     def _labels(self, values: Sequence[str]) -> Labels:
         names = _parse_groups(self.group_by, _SUBJECTS[self.signal])
@@ -224,6 +286,12 @@ class Count(ConfiguredAnalysis):
 
     def _sample(self, labels: Labels, at: int, value: float) -> Sample:
         return {**labels, METRIC_NAME: f"{self.name.removesuffix('_total')}_total"}, at, value
+
+
+def _in_minutes(first: int, earlier: Sequence[int]) -> str:
+    """Return the condition for the rows from a time on, and those of some earlier minutes. Both are unix seconds."""
+    ranges = (f"ts >= toDateTime({at:d}, 'UTC') AND ts < toDateTime({at + MINUTE_S:d}, 'UTC')" for at in earlier)
+    return " OR ".join([f"ts >= toDateTime({first:d}, 'UTC')", *ranges])
 
 
 def _parse_groups(texts: Sequence[str], subject: Subject) -> Mapping[str, ast.Field | ast.Attribute]:

@@ -180,7 +180,6 @@ async def test_span_counts_once_in_minute_of_its_end(tenant):
     tenant.add_spans({"payment": [resent]})
 
     await tenant.analyse(analyses=[DECLINED])
-    tenant.add_spans({"payment": [payment("late", END - 1)]})
     await tenant.analyse(NOW + MINUTE_MS, analyses=[DECLINED], commits=False)
     # The next leader catches up in several runs.
     while await tenant.analyse(NOW + 12 * MINUTE_MS, analyses=[DECLINED]):
@@ -188,6 +187,46 @@ async def test_span_counts_once_in_minute_of_its_end(tenant):
 
     totals = [await tenant.values("declined_total", END + n * MINUTE_MS, "payment_provider") for n in (-1, 0, 1, 12)]
     assert totals == [{"visa": 0}, {"visa": 1, "amex": 0}, {"visa": 1, "amex": 4}, {"visa": 2, "amex": 4}]
+
+
+@pytest.mark.slow
+async def test_late_span_counts_once_in_the_next_minute(tenant):
+    resent = payment("visa", END - 1)
+    tenant.add_spans({"payment": [resent, payment("amex", END - 50 * MINUTE_MS)]})
+    await tenant.analyse(analyses=[DECLINED])
+
+    late = [payment("visa", END - 1), payment("amex", END - 50 * MINUTE_MS), payment("amex", END - 2 * HOUR_MS)]
+    tenant.add_spans({"payment": [resent, *late, payment("visa", END + MINUTE_MS + 1)]})
+    await tenant.analyse(NOW + MINUTE_MS, analyses=[DECLINED], commits=False)
+    for minutes in (1, 2, 3):
+        await tenant.analyse(NOW + minutes * MINUTE_MS, analyses=[DECLINED])
+
+    totals = [await tenant.values("declined_total", END + n * MINUTE_MS, "payment_provider") for n in range(4)]
+    assert totals == [{"visa": 1, "amex": 0}, {"visa": 2, "amex": 1}, {"visa": 3, "amex": 1}, {"visa": 3, "amex": 1}]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("keys", "total"), [({}, 2), ({"max_duration": "15m"}, 1)])
+async def test_span_of_any_duration_counts_unless_there_is_a_maximum(tenant, keys, total):
+    durations = (9000, 3 * HOUR_MS)
+    tenant.add_spans({"payment": [payment("visa", END - MINUTE_MS, duration=duration) for duration in durations]})
+
+    await tenant.analyse(analyses=[Count(name="declined", q="payment.declined = true", **keys)])
+
+    assert await tenant.values("declined_total", NOW) == {"declined_total": total}
+
+
+@pytest.mark.slow
+async def test_late_log_record_counts_once(tenant):
+    count = Count(name="locks", signal="logs", q='"deadlock"')
+    late = logs_request({"db": [record("deadlock", at=(END - 10 * MINUTE_MS) * MILLISECOND)]})
+
+    await tenant.analyse(analyses=[count])
+    store_logs(tenant.queries.store, late, tenant=tenant.queries.tenant)
+    for minutes in (1, 2):
+        await tenant.analyse(NOW + minutes * MINUTE_MS, analyses=[count])
+
+    assert await tenant.values("locks_total", NOW + 2 * MINUTE_MS) == {"locks_total": 1}
 
 
 @pytest.mark.slow
