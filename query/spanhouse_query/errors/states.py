@@ -8,6 +8,7 @@ from pydantic import BaseModel, Field
 from spanhouse_query.documents import MAX_DOCUMENTS, Documents
 from spanhouse_query.errors.exceptions import GROUP_ID, read_groups
 from spanhouse_query.http_api.endpoint import RequestContext
+from spanhouse_query.http_api.problems import conflict
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import TimeRange
 
@@ -66,14 +67,20 @@ async def read_states(reader: Reader) -> dict[str, StoredState]:
 
 
 async def store_state(documents: Documents, reader: Reader, group: str, state: StoredState | None) -> None:
-    """Store the state of a group, or None to reopen it. At the limit, the group that was resolved first makes room."""
+    """Store the state of a group, or None to reopen it.
+
+    At the limit, a resolution makes room if all exceptions from before it have expired, so that no group opens again.
+    Without one, the new state is refused.
+    """
     stored = await read_states(reader)
     if state is None:
         if group in stored:
             await documents.delete(reader.tenant, group)
         return
     resolved = [(other.changed, other_id) for other_id, other in stored.items() if other.state == "resolved"]
-    if group not in stored and len(stored) >= MAX_DOCUMENTS and resolved:
+    if group not in stored and len(stored) >= MAX_DOCUMENTS:
+        if not resolved or min(resolved)[0] >= min(reader.complete_from("spans"), reader.complete_from("logs")):
+            raise conflict(f"a tenant can have {MAX_DOCUMENTS:,} resolved and muted errors; reopen one first")
         await documents.delete(reader.tenant, min(resolved)[1])
     revision = (await documents.get(reader.tenant, group)).revision if group in stored else 0
     await documents.replace(reader.tenant, group, revision, state.model_dump_json())

@@ -112,9 +112,24 @@ def test_error_with_the_message_of_its_caller_is_found(errors, service, tenant):
     assert (shown["message"], shown["state"]) == ("out of stock", "muted")
 
 
-def test_oldest_resolution_makes_room_at_the_limit(errors, monkeypatch):
+@pytest.fixture
+def two_states(monkeypatch):
     monkeypatch.setattr(error_states, "MAX_DOCUMENTS", 2)
-    for kind, action in [("A", "mute"), ("B", "resolve"), ("C", "resolve")]:
-        errors.change(kind, action)
+
+
+def test_state_beyond_the_limit_is_refused(errors, two_states):
+    errors.change("A", "mute")
+    errors.change("B", "resolve")
+
+    errors.change("C", "resolve", status=409)
+
+    assert errors.states() == {"A": "muted", "B": "resolved", "C": "open"}
+
+
+def test_resolution_whose_exceptions_have_expired_makes_room(errors, two_states):
+    errors.change("A", "mute")
+    errors.change("B", f"resolve?at={START - 400 * 86_400 * SECOND}")
+
+    errors.change("C", "resolve")
 
     assert errors.states() == {"A": "muted", "B": "open", "C": "resolved"}
