@@ -54,6 +54,7 @@ class Election:
         self._is_witness = is_witness
         self._candidacy: _Candidacy | None = None
         self._primary: Primary | None = None
+        self._primary_epoch = 0
         self._polled_at = self._retry_at = self._handover_until = -inf
         self._successor: str | None = None
 
@@ -117,6 +118,7 @@ class Election:
         elif request.kind == "campaign":
             is_granted = self.voter.vote(request, now)
         elif request.kind == "renew" and not self.voter.is_late(request):
+            self._learn_of_primary(request.epoch, now)
             known = self.primary(now)
             if known is None or known.epoch <= request.epoch:
                 self._primary = Primary(request.sender, request.epoch, now - request.held_for, now + self._timing.vote)
@@ -128,8 +130,15 @@ class Election:
         """Take the reply of another member to a request of this one."""
         self.replies[member] = now, reply
         self.voter.learn(reply.highest_epoch)
+        self._learn_of_primary(reply.primary_epoch, now)
         if reply.is_granted:
             self._count(member, request, now)
+
+    def _learn_of_primary(self, epoch: int, now: float) -> None:
+        """End an earlier lease. Only a clock that was paused, as with a virtual machine, has not done so already."""
+        self._primary_epoch = max(self._primary_epoch, epoch)
+        if (own := self._candidacy) and own.won_at is not None and own.epoch < epoch:
+            own.ends_at = min(own.ends_at, now)
 
     def _ask(self, request: Request) -> Request:
         self._polled_at = request.sent_at
@@ -146,6 +155,7 @@ class Election:
             own.ends_at = sorted(own.grants.values())[-self.majority] + self._timing.lease
             if own.won_at is None:
                 own.won_at, self._primary = now, None
+                self._learn_of_primary(own.epoch, now)
 
     def _campaign_at(self, now: float) -> float:
         statuses = {member: status for member in self._members if (status := self.status_of(member, now))}
@@ -171,4 +181,6 @@ class Election:
         # A member that learned the epoch of a campaign before its request would not vote for it.
         if own and own.won_at is None and own.epoch == epoch:
             epoch -= 1
-        return Reply(is_granted, epoch, voter.is_voting(now), self._is_witness, voter.votes_for(now))
+        return Reply(
+            is_granted, epoch, voter.is_voting(now), self._is_witness, voter.votes_for(now), self._primary_epoch
+        )

@@ -77,12 +77,13 @@ class Replication:
     reports: those of the other members that answered the last request.
     is_verified: whether the local records are known to be those of their version. A restore or a time outside the
     group can change them, so this is false from reading the store until the next copy or write.
+    lacks_records: whether the store has lost some records of its version, as through damage.
     """
 
     def __init__(self, election: Election, members: list[str], local: Report) -> None:
         self.local = local
         self.reports: dict[str, Report] = {}
-        self.is_verified = False
+        self.is_verified = self.lacks_records = False
         self._election = election
         self._members = members
         self._asked_at: dict[str, float] = {}
@@ -94,10 +95,12 @@ class Replication:
     def forget(self, member: str) -> None:
         self.reports.pop(member, None)
 
-    def hold(self, version: Version, *, is_verified: bool, has_local_records: bool = False) -> None:
+    def hold(
+        self, version: Version, *, is_verified: bool, has_local_records: bool = False, lacks_records: bool = False
+    ) -> None:
         """Record what the store of this member has now."""
         self.local = replace(self.local, is_loaded=True, version=version, has_local_records=has_local_records)
-        self.is_verified = is_verified
+        self.is_verified, self.lacks_records = is_verified, lacks_records
         self._election.voter.learn(version.epoch)  # a backup has the version, but not the file with the epoch
 
     def newer_member(self) -> str | None:
@@ -144,6 +147,9 @@ class Replication:
             return None
         if newer:  # A copy would lose the records from before this member joined.
             return Step("merge", newer)
+        for member, report in self.reports.items() if self.lacks_records else ():
+            if report.is_loaded and report.version == local.version:  # An announcement would delete its records too.
+                return Step("merge", member)
 
         # Rule 4. Unverified records need a new version too, so that the others copy them.
         is_announced = self.is_verified and local.version.epoch == self._current_epoch(now)
@@ -169,7 +175,7 @@ class Replication:
         if len(instances) < majority:
             absences = "; ".join(filter(None, map(self._describe_absence, self._members)))
             return f"{majority} members must store each change, but only {len(instances)} can: {absences}"
-        has_highest_version = self.local.is_loaded and not self.newer_member()
+        has_highest_version = self.local.is_loaded and not self.lacks_records and not self.newer_member()
         if not has_highest_version or not self._has_quorum(now, since):
             reason = self.local.error or "try again in a few seconds"
             return f"{name} is still comparing its configuration with the other members; {reason}"

@@ -153,9 +153,16 @@ class SharedConfiguration:
 
     async def _load(self) -> None:
         if self._is_in_doubt:
-            version, self._records = await self._store.read()
+            version, self._records, count = await self._store.read()
             has_local_records = version is None and bool(self._records)
-            self._replication.hold(version or Version(), is_verified=False, has_local_records=has_local_records)
+            # Records that disappear while the process runs were deleted on purpose.
+            may_have_lost = self._replication.lacks_records or not self._replication.local.is_loaded
+            self._replication.hold(
+                version or Version(),
+                is_verified=False,
+                has_local_records=has_local_records,
+                lacks_records=may_have_lost and len(self._records) < count,
+            )
             self._is_in_doubt = False
 
     async def _write(self, version: Version, records: Records) -> None:
@@ -166,8 +173,8 @@ class SharedConfiguration:
             for key in changes.keys() & previous.keys():
                 logger.warning("the group changes the %s %r of the tenant %s", key.kind, key.name, key.tenant)
         elif not local.version.epoch:  # after a crash, the records must not pass for local ones
-            await self._store.write(Version(), {})
-        await self._store.write(version, changes)
+            await self._store.write(Version(), {}, 0)
+        await self._store.write(version, changes, len(records))
         self._records, self._is_in_doubt = records, False
         self._replication.hold(version, is_verified=True)
         self._group.poll()

@@ -26,18 +26,22 @@ class StoredConfiguration:
         self._alerting = alerting
         self._revision = 0
 
-    async def read(self) -> tuple[Version | None, Records]:
-        """Return the version, unless this store has never had one, and the records."""
+    async def read(self) -> tuple[Version | None, Records, int]:
+        """Return the version, unless this store has never had one, the records, and how many the version had."""
         rows = await select_rows(self._pool, _SQL)
         self._revision = max([self._revision, *(row["revision"] for row in rows)])
         records = await self._catalogue.export() | await self._alerting.export_configuration()
-        return Version(*json.loads(rows[0]["content"])) if rows else None, records
+        if not rows:
+            return None, records, 0
+        epoch, number, *count = json.loads(rows[0]["content"])  # earlier releases have stored no count
+        return Version(epoch, number), records, sum(count)
 
-    async def write(self, version: Version, changes: Changes) -> None:
-        """Store changes, and then their version. So a version never promises more than the store has."""
+    async def write(self, version: Version, changes: Changes, count: int) -> None:
+        """Store changes, and then their version with its number of records. So it never promises more than there is."""
         checks = {key: record for key, record in changes.items() if key.kind == CHECK_KIND}
         await self._alerting.import_configuration({key: changes[key] for key in changes.keys() - checks.keys()})
         await self._catalogue.import_checks(checks)
         self._revision += 1
-        values = {"revision": self._revision, "updated": unix_milliseconds(), "content": json.dumps(astuple(version))}
+        content = json.dumps([*astuple(version), count])
+        values = {"revision": self._revision, "updated": unix_milliseconds(), "content": content}
         await insert_rows(self._pool, "documents", [_DOCUMENT | values], {"revision": "UInt64", "updated": "UInt64"})

@@ -41,11 +41,14 @@ class Request:
 
 @dataclass(frozen=True, slots=True)
 class Reply:
+    """primary_epoch: that of the latest primary of which the member knows, also if that has ended."""
+
     is_granted: bool
     highest_epoch: int
     is_voting: bool
     is_witness: bool
     votes_for: str | None
+    primary_epoch: int
 
 
 class Voter:

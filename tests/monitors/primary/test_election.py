@@ -1,7 +1,7 @@
 import statistics
 
 import pytest
-from spanhouse_monitors.primary.votes import Timing
+from spanhouse_monitors.primary.votes import Request, Timing
 
 from tests.monitors.primary.simulation import Simulation
 from tests.support.effort import IS_FUZZING, examples
@@ -89,6 +89,22 @@ def test_returning_member_does_not_depose_the_primary_and_votes_for_it():
     simulation.kill("b")
     simulation.run(60)
     assert (simulation.terms, simulation.primaries()) == ([(1, "a")], ["a"])
+
+
+@pytest.mark.parametrize("blocked", [set(), {("a", "b"), ("b", "a")}], ids=["by its successor", "by a third member"])
+def test_primary_that_was_paused_with_its_clock_stops_at_the_first_answer(blocked):
+    simulation = elected(drift=0)
+    paused = simulation.members.pop("a")
+    simulation.run(60)
+    simulation.members["a"], simulation.blocked = paused, blocked
+    simulation.offsets["a"] -= 60
+    assert sorted(simulation.primaries()) == ["a", "b"]
+
+    simulation.broadcast(Request("status", "a", simulation.clock("a")))  # as before each change
+    simulation.run(0.25)
+    assert simulation.primaries() == ["b"]
+    simulation.run(60)
+    assert simulation.primaries() == ["b"]
 
 
 @pytest.mark.slow

@@ -35,17 +35,18 @@ X, Y, Z = (RecordKey("check", "default", name) for name in "xyz")
 
 
 class MemoryStore:
-    def __init__(self, version=None, records=()):
+    def __init__(self, version=None, records=(), lost=0):
         self.version, self.records, self.is_full = version, dict(records), False
+        self.count = len(self.records) + lost
 
     async def read(self):
-        return self.version, dict(self.records)
+        return self.version, dict(self.records), self.count
 
-    async def write(self, version, changes):
+    async def write(self, version, changes, count):
         if self.is_full:
             raise StoreUnavailable("the disk is full")
         self.records = {key: record for key, record in (self.records | changes).items() if record}
-        self.version = version
+        self.version, self.count = version, count
 
 
 class EditedNetwork(Network):
@@ -174,6 +175,10 @@ async def test_change_that_the_standby_cannot_store_is_not_confirmed(network, mo
         pytest.param((Version(3, 7), {X: PLAIN}), (Version(4, 6), {Y: PLAIN}), {Y: PLAIN}, id="stale primary"),
         pytest.param((Version(4, 6), {X: PLAIN}), (Version(3, 7), {Y: PLAIN}), {X: PLAIN}, id="former primary"),
         pytest.param((Version(4, 6), {X: PLAIN}), (Version(4, 6), {Y: PLAIN}), {X: PLAIN}, id="changed outside"),
+        pytest.param(
+            (Version(4, 6), {X: PLAIN}, 1), (Version(4, 6), {X: PLAIN, Y: SECRET}), {X: PLAIN, Y: SECRET}, id="a lost"
+        ),
+        pytest.param((Version(4, 6), {X: PLAIN}, 1), (Version(4, 6), {X: PLAIN}, 1), {X: PLAIN}, id="both lost"),
         pytest.param((None, {}), (None, {Y: PLAIN}), {Y: PLAIN}, id="empty primary"),
         pytest.param((None, {X: PLAIN}), (None, {X: SECRET, Y: PLAIN}), {X: PLAIN, Y: PLAIN}, id="both new"),
         pytest.param((None, {X: PLAIN, Y: PLAIN}), (Version(4, 6), {X: SECRET}), {X: SECRET, Y: PLAIN}, id="a new"),
@@ -225,11 +230,11 @@ async def test_store_keeps_all_kinds_with_their_version_and_encrypts_them(open_s
     with open_shared_store() as store:
         monkeypatch.setattr(store, "secret_keys", SecretKeys(SecretKey(b"k" * 32)))
         configuration = open_configuration()
-        assert await configuration.read() == (None, {})
-        await configuration.write(Version(2, 1), records)
-        assert await open_configuration().read() == (Version(2, 1), records)
+        assert await configuration.read() == (None, {}, 0)
+        await configuration.write(Version(2, 1), records, len(records))
+        assert await open_configuration().read() == (Version(2, 1), records, len(records))
         rows = store.rows("SELECT body FROM alert_acts UNION ALL SELECT definition FROM check_definitions")
         assert "s3cr3t" not in repr(rows)
 
-        await configuration.write(Version(2, 2), dict.fromkeys(records))
-        assert await open_configuration().read() == (Version(2, 2), {})
+        await configuration.write(Version(2, 2), dict.fromkeys(records), 0)
+        assert await open_configuration().read() == (Version(2, 2), {}, 0)
