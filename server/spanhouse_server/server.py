@@ -246,7 +246,7 @@ class Server:
         damage_monitor = DamageMonitor(store, self._registry)
         await damage_monitor.check_at_start()
         self._settings = await store_setup.choose_periods(store, self._settings)
-        await store_setup.prepare_cold_storage(store, self._settings)
+        await store_setup.prepare_cold_storage(store, self._settings, collects=self._role.collects)
         if self._role.collects:
             await asyncio.to_thread(store_setup.prepare_for_inserts, store, self._settings, self._stack)
         else:

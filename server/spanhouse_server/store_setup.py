@@ -26,7 +26,7 @@ from spanhouse_storage import (
 from spanhouse_storage.errors import DiskFull, code_of
 from spanhouse_storage.retention.cold_storage import check_cold_storage
 from spanhouse_storage.retention.expiry import Expiry, end_hold_if_full, is_disk_full
-from spanhouse_storage.retention.periods import drop_expired_data, read_ttls
+from spanhouse_storage.retention.periods import drop_expired_data, has_cold_storage, read_ttls
 from spanhouse_storage.retention_cutoffs import record_cutoffs
 from spanhouse_storage.secret_keys import UnreadableSecret
 from spanhouse_storage.size_limit.cutoffs import correct_cutoff, load_cutoff
@@ -86,10 +86,15 @@ async def choose_periods(store: Store, settings: Settings) -> Settings:
     return await asyncio.to_thread(with_cutoffs, store, effective)
 
 
-async def prepare_cold_storage(store: Store, settings: Settings) -> None:
-    """Check the options of cold storage, before any table changes. Raises StoreError."""
+async def prepare_cold_storage(store: Store, settings: Settings, *, collects: bool) -> None:
+    """Check the options of cold storage, before any table changes. Raises StoreError and ConfigurationError."""
     if cold := retention(settings).cold:
         await asyncio.to_thread(check_cold_storage, store, cold)
+    elif collects and settings.max_data_size and await asyncio.to_thread(has_cold_storage, store):
+        raise ConfigurationError(
+            "the store moves spans and logs to cold storage, which max_data_size would delete first; set "
+            "cold_storage_policy again, or turn max_data_size off"
+        )
 
 
 def prepare_for_inserts(store: Store, settings: Settings, stack: AsyncExitStack) -> None:

@@ -1,10 +1,14 @@
 """A server whose configuration differs from that of the embedded engine."""
 
 from contextlib import closing
+from functools import partial
 
 import anyio
 import pytest
 from spanhouse_query.http_api.problems import store_problem
+from spanhouse_server.configuration.settings import Settings
+from spanhouse_server.errors import ConfigurationError
+from spanhouse_server.store_setup import prepare_cold_storage
 from spanhouse_storage import (
     QueryTooLarge,
     Retention,
@@ -33,7 +37,8 @@ MIDNIGHT = NOW // SECOND // DAY * DAY
 CONFIG = """<users_config>users.xml</users_config>
 <storage_configuration>
 <disks><slow><path>{directory}/slow/</path></slow></disks>
-<policies><own><volumes><hot><disk>default</disk></hot><cold><disk>slow</disk></cold></volumes></own></policies>
+<policies><own><volumes><hot><disk>default</disk></hot><cold><disk>slow</disk></cold></volumes></own>
+<tiered><volumes><default><disk>default</disk></default><cold><disk>slow</disk></cold></volumes></tiered></policies>
 </storage_configuration>"""
 USERS = """<clickhouse>
 <profiles>
@@ -47,8 +52,8 @@ USERS = """<clickhouse>
 </clickhouse>"""
 
 
-def connect(url, user):
-    config = StoreConfig(engine=ServerConfig(url=url, user=user, database="spanhouse"), limits=LIMITS)
+def connect(url, user, database="spanhouse"):
+    config = StoreConfig(engine=ServerConfig(url=url, user=user, database=database), limits=LIMITS)
     return closing(open_store(config, create_database=True))
 
 
@@ -113,6 +118,23 @@ def test_each_table_expires_by_utc(store):
 def test_policy_without_the_current_volume_is_rejected_with_advice(store):
     with pytest.raises(StoreError, match="name the first volume `default`"):
         apply_retention(store, Retention(cold=ColdStorage(policy="own", volume="cold", after=DAY)))
+
+
+def test_size_limit_is_refused_without_the_option_of_the_cold_storage_in_use(url, tmp_path):
+    def start(*, collects=True, **options):
+        settings = Settings(data_dir=tmp_path, **options)
+        anyio.run(partial(prepare_cold_storage, store, settings, collects=collects))
+
+    with connect(url, "default", "tiered") as store:
+        start(max_data_size=1 << 30)
+        migrate(store, retention=Retention())
+        start(max_data_size=1 << 30)
+        apply_retention(store, Retention(cold=ColdStorage(policy="tiered", volume="cold", after=DAY)))
+
+        start()
+        start(max_data_size=1 << 30, collects=False)
+        with pytest.raises(ConfigurationError, match="set cold_storage_policy again"):
+            start(max_data_size=1 << 30)
 
 
 @pytest.mark.parametrize("texts", [["x" * 17_000] * 101, ["x" * 140_000]], ids=["many", "long"])

@@ -75,6 +75,12 @@ def read_ttls(store: Store) -> dict[str, TtlRules]:
     return {table: TtlRules.parse(row["ttl"]) for table, row in _read_tables(store).items() if table in TTLS}
 
 
+def has_cold_storage(store: Store) -> bool:
+    """Return whether spans or logs still move as `cold_storage_policy` has arranged, not only by a user's own rule."""
+    tables = (row for table, row in _read_tables(store).items() if table in COLD_TABLES)
+    return any(row["keeps_parts"] and TtlRules.parse(row["ttl"]).moves for row in tables)
+
+
 def read_periods(store: Store) -> dict[Period, int]:
     """Return the seconds of each limited period that the store has. If its tables differ, the longest counts."""
     periods: dict[Period, int] = {}
