@@ -150,3 +150,12 @@ async def test_startup_stores_valid_frames_of_a_truncated_segment(start, directo
     assert list(directory.iterdir()) == []
     assert "recovered 2 requests" in caplog.text
     assert damaged_ranges(quarantine) == [truncated_frame]
+
+
+def test_emptied_segment_is_reported(directory, quarantine, caplog):
+    path = directory / f"{TOKEN}.frames"
+    path.touch()
+
+    assert recover(directory, quarantine) == ([], [])
+
+    assert (path.exists(), f"segment {path.name}: is empty" in caplog.text) == (False, True)

@@ -51,6 +51,10 @@ def recover_segments(
         except OSError as error:
             logger.error("segment %s: damaged and cannot be repaired, leaving it in place: %s", path.name, error)
             continue
+        if not recovered_segment.frames and not recovered_segment.damage:
+            logger.warning(
+                "segment %s: is empty; its requests are lost, unless a crash came before its first write", path.name
+            )
         if not recovered_segment.frames:
             path.unlink()
         if recovered_segment.frames or recovered_segment.damage:
