@@ -71,7 +71,7 @@ class AlertTracker:
 
     def list_alerts(self, rule: PreparedRule) -> list[Alert]:
         """Return the alerts that a rule had before the round, and those that it may take over."""
-        return [self._initial[key] for key in self._list_keys(rule)]
+        return [self._initial[key] for key in self._list_keys(rule) if key in self._initial]
 
     def get(self, key: str) -> Alert | None:
         return self._alerts.get(key)
@@ -101,6 +101,9 @@ class AlertTracker:
                 self._advance(key, output, observation)
         own_keys = (key for key in self._keys_by_rule.get(rule.id, ()) if self._alerts[key].rule == rule.id)
         self._advance_absent((key for key in own_keys if key not in outputs and key not in done), observation)
+        if observation.job.has_later_instants:  # at which the new alerts may be absent
+            new_keys = (key for key in outputs if (alert := self.get(key)) and alert.rule == rule.id)
+            self._keys_by_rule[rule.id] = list(dict.fromkeys((*self._keys_by_rule[rule.id], *new_keys)))
         if rule in self._observations:
             # `settle_orphans` runs after the round, when no more series can be read.
             steps = range(observation.job.instants.count)
@@ -192,11 +195,12 @@ class AlertTracker:
                 continue
             if version.is_flapping:
                 version = transitions.calm_down(version, at)
-            if version is not alert or version.rule != rule.id or (job.refreshes and step == output.rows.size - 1):
+            is_last = at == job.instants.last and not job.has_later_instants
+            if version is not alert or version.rule != rule.id or (job.refreshes and is_last):
                 version = self._describe(version, observation, row, step)
                 if repr(version) != repr(alert):  # NaN is not equal to itself
                     self.add(key, alert := version)
-                    if at < job.instants.last:
+                    if not is_last:
                         self.past_versions.append(PastVersion(at, version))
 
     def _describe(self, alert: Alert, observation: Observation, row: int, step: int) -> Alert:

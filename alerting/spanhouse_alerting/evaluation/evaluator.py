@@ -12,8 +12,7 @@ evaluated for 12:00, a call at 12:03:20 evaluates 12:01, 12:02 and 12:03. Each c
 
 Times are in milliseconds.
 
-Two things differ while missed evaluations are made up: a rule sees its own alerts in `ALERTS` as they were before the
-gap, and `missing_data` does not apply to subqueries.
+One thing differs while missed evaluations are made up: `missing_data` does not apply to subqueries.
 """
 
 import time

@@ -48,7 +48,7 @@ class Job:
 
     offset: how much earlier than the instants the data is read. refreshes: whether steady alerts get a new value and
     annotations. waits_since: the first instant that still waits if the job fails. status, has_timed_out: the outcome,
-    without the failures of earlier jobs.
+    without the failures of earlier jobs. has_later_instants: whether `take_first` has left some for later.
     """
 
     rule: PreparedRule
@@ -58,6 +58,7 @@ class Job:
     waits_since: int | None = None
     status: RuleStatus = field(init=False)
     has_timed_out: bool = False
+    has_later_instants: bool = False
 
     @property
     def steps(self) -> Steps:
@@ -74,6 +75,7 @@ class Job:
         """Make the first of some instants the only one of the job, and return the others."""
         self.instants = replace(instants, end=instants.start)
         self.waits_since = self.waits_since and instants.start
+        self.has_later_instants = instants.count > 1
         return instants.split(1)[1]
 
     def plan(self) -> list[Read]:

@@ -85,11 +85,12 @@ class Round:
         """Evaluate jobs that do not read each other.
 
         A rule such as `total = total + new` needs its result for 12:01 to compute 12:02. So it takes one instant at a
-        time. If time runs out, its other instants wait for the next round, and so do the rules that read it.
+        time, as does a rule that reads its own alerts. If time runs out, its other instants wait for the next round,
+        and so do the rules that read it.
         """
         later: dict[Job, Steps | None] = {}
         for job in stage:
-            if self.recorder and job.rule.reads_own_series:
+            if self.recorder and (job.rule.reads_own_series or job.rule.reads_own_alerts):
                 later[job] = job.take_first(job.instants)
         await self._run_jobs(stage, all_jobs)
         deadline = time.monotonic() + _MAX_STEPWISE_SECONDS

@@ -49,6 +49,12 @@ class PreparedRule:
         return self.definition.record in (self.names or ())
 
     @property
+    def reads_own_alerts(self) -> bool:
+        """Whether it is an alerting rule that may select its own alerts in `ALERTS`."""
+        reads_alerts = bool(self.definition.alert) and ALERTS in (self.names or ())
+        return reads_alerts and not {"", self.definition.alert}.isdisjoint(_read_alerts(self.definition.expr))
+
+    @property
     def is_builtin(self) -> bool:
         return self.group.startswith(f"{BUILTIN};")
 

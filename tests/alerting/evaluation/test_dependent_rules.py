@@ -2,6 +2,7 @@ import pytest
 from spanhouse_alerting.evaluation import round as round_module
 from spanhouse_alerting.evaluation.promql import evaluate_expression
 from spanhouse_alerting.evaluation.replay import replay
+from spanhouse_alerting.records.record import PastVersion
 from spanhouse_query.metrics.series import Steps
 
 from tests.alerting.evaluation.scenario import at, episode, group, series
@@ -65,6 +66,17 @@ async def test_rule_that_reads_itself_sees_each_of_its_samples(scenario, minutes
     await scenario.evaluate(*minutes)
     ticks = [await values(scenario, "shop:ticks", minute) for minute in range(minutes[0], 8)]
     assert ticks == [[number + 1] for number in range(8 - minutes[0])]
+
+
+@pytest.mark.parametrize("minutes", [range(8), (0, 7), (0, 2, 7)], ids=["steady", "catch-up", "firing before"])
+async def test_rule_sees_its_own_alerts_of_the_instant_before(scenario, minutes):
+    await scenario.store(series("load", "1 9 4 4 1 4 9 4"))
+    expr = 'load > 5 or (load > 3 and on () ALERTS{alertname="Hysteresis"})'
+    scenario.groups = {"shop": group({"alert": "Hysteresis", "expr": expr})}
+    records = await scenario.evaluate(*minutes)
+    assert scenario.episodes("Hysteresis") == [(1, 1, 4), (6, 6, None)]
+    if minutes == (0, 7):
+        assert [record.at for record in records if isinstance(record, PastVersion)] == [at(1), at(4), at(6)]
 
 
 async def test_next_leader_repeats_no_instant_of_a_rule_that_reads_itself(scenario):
