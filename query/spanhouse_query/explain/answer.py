@@ -148,6 +148,7 @@ class ExaminedRange(RangeAnswer):
 
     traces: int = Field(description="Number of examined traces; 0 if rollups were compared instead.")
     kept: float = Field(description="Their estimated share of the stored traces.")
+    large_traces: int = Field(description="Number of traces that were left out for their many spans.")
 
 
 class Explanation(Answer):

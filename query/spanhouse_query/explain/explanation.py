@@ -106,8 +106,8 @@ async def _explain_traces(
     explanation = _begin(question, await reader.meta(kept_from=kept_from))
     smaller = min(before, after, key=lambda side: side.traces)
     explanation.summary = describe_lack(question, before.traces, after.traces, is_sample=smaller.share < 1)
-    explanation.baseline = _describe_range(baseline, before.traces, before.share)
-    explanation.window = _describe_range(window, after.traces, after.share)
+    explanation.baseline = _describe_range(baseline, before.traces, before.share, before.large_traces)
+    explanation.window = _describe_range(window, after.traces, after.share, after.large_traces)
     if not changes:
         return explanation
     explanation.latency, explanation.mix, explanation.errors = changes.latency, changes.mix, changes.errors
@@ -255,6 +255,6 @@ def _select_whole_minutes(context: RequestContext, question: Question) -> list[T
     return ranges
 
 
-def _describe_range(time_range: TimeRange, traces: int = 0, share: float = 0) -> ExaminedRange:
+def _describe_range(time_range: TimeRange, traces: int = 0, share: float = 0, large_traces: int = 0) -> ExaminedRange:
     bounds = format_range(time_range).model_dump(by_alias=True)
-    return ExaminedRange(**bounds, traces=traces, kept=float(f"{share:.3g}"))
+    return ExaminedRange(**bounds, traces=traces, kept=float(f"{share:.3g}"), large_traces=large_traces)

@@ -51,6 +51,13 @@ _TRACES = f"""cityHash64(trace_id) IN (
         )
     )
     WHERE total <= {{most:UInt64}})"""
+_LARGE_TRACES_SQL = """
+SELECT count() AS traces FROM
+(
+    SELECT 1 FROM spans_v2 WHERE tenant = {tenant:String} AND (%(reach)s)
+    GROUP BY cityHash64(trace_id) HAVING max((%(requests)s) AND %(selected)s) AND count() > {most:UInt64} / 5
+)
+"""
 # An event whose name contains a number probably contains data.
 _EVENTS = "arraySort(arrayDistinct(arrayFilter(name -> NOT match(name, '[0-9\\\\n]'), events.name::Array(String))))"
 # One search in the keys is much faster than a lookup for each key.
@@ -128,11 +135,15 @@ _NO_SPANS = Spans(*(np.zeros(0, type_) for type_ in _TYPES.split()))
 
 @dataclass(frozen=True, slots=True)
 class Sample:
-    """The spans from a plan. share: the part of the range's traces that it has, without the preferred ones."""
+    """The spans from a plan. share: the part of the range's traces that it has, without the preferred ones.
+
+    large_traces: the number of traces that were left out for their size.
+    """
 
     spans: Spans
     plan: Plan
     share: float
+    large_traces: int = 0
 
 
 async def read_sample(
@@ -172,10 +183,12 @@ async def read_sample(
     # Choosing among few spans costs more than reading all. Their number is an estimate, so the read has a limit.
     limit = min(MAX_SPANS // 5, max_spans)
     columns = await read(f"{_SPANS_SQL} LIMIT {limit}", SMALL_READ) if plan.rows < limit else None
+    large_traces = 0
     if columns is None or len(columns.get("key", ())) == limit:
         columns = await read(f"{_SPANS_SQL} AND {_TRACES}")
+        large_traces = int((await read(_LARGE_TRACES_SQL))["traces"][0])
     if not columns:
-        return Sample(_NO_SPANS, plan, plan.share)
+        return Sample(_NO_SPANS, plan, plan.share, large_traces)
     reader.rows_read += len(columns["key"])
     priority = columns["random"] / columns["boost"]
     max_priority = 1.0 if len(priority) < 0.8 * max_spans else _greatest_minimum(priority, columns["trace"])
@@ -185,7 +198,7 @@ async def read_sample(
     codes, index = np.unique(columns["code"], return_inverse=True)
     columns["code"] = names.numbers(name_code(*texts[code].split(" ", 1)) for code in codes.tolist())[index]
     spans = Spans(*(columns[_ALIASES.get(field.name, field.name)] for field in fields(Spans)))
-    return Sample(await _name_peers(reader, spans, time_range, names), plan, max_priority * plan.share)
+    return Sample(await _name_peers(reader, spans, time_range, names), plan, max_priority * plan.share, large_traces)
 
 
 async def _name_peers(reader: Reader, spans: Spans, time_range: TimeRange, names: Names) -> Spans:

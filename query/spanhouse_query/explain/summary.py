@@ -48,6 +48,9 @@ def finish(explanation: Explanation, omitted: Collection[Step]) -> Explanation:
     explanation.omitted = classify_omissions(omitted)
     notes = [] if explanation.lines else [explanation.summary]
     notes.append(describe_omissions(omitted))
+    if count := explanation.baseline.large_traces + explanation.window.large_traces:
+        subject = "One trace has" if count == 1 else f"{count:,} traces have"
+        notes.append(f"{subject} too many spans to be examined.")
     explanation.lines += [SummaryLine(type="note", text=note) for note in notes if note]
     explanation.headline = _write_headline(explanation)
     explanation.summary = " ".join(line.text for line in explanation.lines)

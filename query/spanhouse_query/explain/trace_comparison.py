@@ -68,12 +68,13 @@ class Changes:
 
 
 class Examined(NamedTuple):
-    """What was read from a range. share: the examined part of its traces."""
+    """What was read from a range. share: the examined part of its traces. large_traces: see `Sample`."""
 
     totals: OperationTotals
     plan: Plan
     traces: int
     share: float
+    large_traces: int
 
 
 type Comparison = tuple[Examined, Examined, Changes | None]
@@ -102,7 +103,8 @@ async def compare_traces(
         plans = [await plan_reading(context, time_range, longest, size) for time_range in ranges]
         samples = [await read_sample(context.reader, plan, question, boosts, names, size) for plan in plans]
         traces, changes = await to_thread.run_sync(_compare, samples, list(names), question, settled)
-        before, after = map(Examined, totals, plans, traces, (sample.share for sample in samples), strict=True)
+        shares, large_traces = [sample.share for sample in samples], [sample.large_traces for sample in samples]
+        before, after = map(Examined, totals, plans, traces, shares, large_traces, strict=True)
         return before, after, changes
 
     if known_totals and max(operations.spans for operations in totals) <= _SMALL_SIZE * MAX_SPANS:

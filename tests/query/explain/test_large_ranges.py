@@ -33,6 +33,20 @@ def test_sample_is_not_cut_off_if_the_plan_expects_too_few_spans(explain, monkey
     assert (answer["baseline"]["traces"], answer["window"]["traces"]) == (100, 100)
 
 
+@pytest.mark.parametrize("traces", [0, 40], ids=["alone", "among others"])
+def test_answer_says_that_a_trace_was_too_large(service, tenant, explain, monkeypatch, traces):
+    monkeypatch.setattr(sample, "MAX_SPANS", 100 * SPANS_OF_TRACE)
+    root = span("import", kind=SERVER, start=WINDOW + SECOND)
+    steps = [span("row", parent=root, start=WINDOW + SECOND) for _ in range(sample.MAX_SPANS // 5)]
+    service.feed([request({"batch": [root, *steps]})], tenant=tenant)
+
+    answer = explain(Shop() if traces else None, traces=traces)
+
+    assert (answer["baseline"]["large_traces"], answer["window"]["large_traces"]) == (0, 1)
+    assert answer["window"]["traces"] == traces
+    assert answer["summary"].endswith(". One trace has too many spans to be examined.")
+
+
 def test_sample_prefers_a_rare_operation_that_changed(service, tenant, explain, monkeypatch):
     monkeypatch.setattr(sample, "MAX_SPANS", 50 * SPANS_OF_TRACE)
     for first, duration in ((BASELINE, 50 * MILLISECOND), (WINDOW, SECOND)):
