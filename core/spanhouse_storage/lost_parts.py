@@ -6,7 +6,8 @@ that of a server is out of reach. So each repeated block is compared with its ta
 
 A row of `spans_v2` names its segment, so it can be looked up. A row of `red_1m` is a sum. Suppose that a segment has 10
 spans of a minute, and that `arrivals` lists 90 of other segments. If `red_1m` has 90 for this minute, the part is lost.
-With any other number nothing is inserted, so the unfinished insert of another collector never causes a duplicate.
+With 100 it is stored. Any other number includes the unfinished insert of another collector, which the same crash has
+probably interrupted. So both collectors store their remaining blocks, and compare again in their next attempt.
 """
 
 # ruff: noqa: S608 - only constants, and names and expressions of the schema are inserted into statements
@@ -23,13 +24,14 @@ from pathlib import Path
 from spanhouse_storage.cluster.layout import without_views
 from spanhouse_storage.engine.client_settings import LOAD_SETTINGS
 from spanhouse_storage.engine.interface import Settings, Signal
-from spanhouse_storage.errors import StoreError
+from spanhouse_storage.errors import StoreError, StoreUnavailable
 from spanhouse_storage.sql import settings_clause
 from spanhouse_storage.store import Store
 
 logger = logging.getLogger(__name__)
 
 _UPTIME_MARGIN_SECONDS = 2  # the uptime has whole seconds
+_SETTLE_SECONDS = 60  # after the start of the server; by then, running collectors have repeated their inserts
 _TABLE = """
 SELECT partition_key, (
     SELECT groupArray(name) FROM system.columns
@@ -97,7 +99,11 @@ def may_have_lost_parts(store: Store, seconds: float) -> bool:
     """Return whether the store is a single server that has started within the last seconds. Raises StoreError."""
     if store.is_embedded or store.layout.is_cluster:
         return False
-    return bool(store.rows("SELECT uptime() AS seconds")[0]["seconds"] <= seconds + _UPTIME_MARGIN_SECONDS)
+    return _read_uptime(store) <= seconds + _UPTIME_MARGIN_SECONDS
+
+
+def _read_uptime(store: Store) -> int:
+    return int(store.rows("SELECT uptime() AS seconds")[0]["seconds"])
 
 
 def insert_and_compare(store: Store, segment: Path, token: str, signal: Signal, arrived: int) -> None:
@@ -106,13 +112,20 @@ def insert_and_compare(store: Store, segment: Path, token: str, signal: Signal, 
     arrived: when the first request of the segment was received, in unix nanoseconds.
     """
     (blocks,) = store.convert(segment, signal, 1)
+    undecided = []
     for table, block in store.blocks_to_insert(blocks, age=time.time() - arrived / 1e9):
         store.insert_block(table, block, uuid.uuid4().hex if table in IDEMPOTENT_TABLES else token, signal)
         if comparisons := COMPARISONS.get(table):
             with _copy_of_block(store, table, block, token, signal) as copy:
                 source = f"(SELECT *, {_PERIODS} FROM {copy})" if table == "red_1m" else copy
                 for comparison in comparisons:
-                    _complete(store, comparison, source, arrived)
+                    is_decided = _complete(store, comparison, source, arrived)
+                    if not is_decided:
+                        undecided.append(comparison.table)
+    if undecided and _read_uptime(store) < _SETTLE_SECONDS:
+        raise StoreUnavailable(f"ClickHouse has restarted; waiting for other collectors to check {undecided[0]}")
+    for table in undecided:
+        logger.warning("cannot tell whether ClickHouse lost a part of %s when it ended; counts may be too low", table)
 
 
 @contextmanager
@@ -132,8 +145,10 @@ def _copy_of_block(store: Store, table: str, block: bytes, token: str, signal: S
     store.command(drop)
 
 
-def _complete(store: Store, comparison: _Rows | _Sums, source: str, arrived: int) -> None:
-    """Insert the rows of `source` for each partition of a table that lacks them."""
+def _complete(store: Store, comparison: _Rows | _Sums, source: str, arrived: int) -> bool:
+    """Insert the rows of `source` for each partition of a table that lacks them. Return whether all were decided."""
+    is_decided = True
+    is_lost: bool | None
     (table,) = store.rows(_TABLE, {"table": comparison.table})
     partition, columns = f"toString({table['partition_key']})", ", ".join(table["columns"])
     with_block = f"WITH block AS (SELECT * FROM {source} WHERE {partition} = {{partition:String}})"
@@ -147,10 +162,12 @@ def _complete(store: Store, comparison: _Rows | _Sums, source: str, arrived: int
             lost_rows = "FROM block"
             is_lost = _lacks_sums(store, comparison, with_block, parameters)
             settings = {**settings, **without_views(store.layout, comparison.table)}
+            is_decided &= is_lost is not None
         if is_lost:
             insert = f"INSERT INTO {comparison.table} ({columns}) {with_block} SELECT {columns} {lost_rows}"
             store.command(f"{insert}\n{settings_clause(settings)}", parameters)
             logger.warning("ClickHouse lost a part of %s when it ended; stored its rows again", comparison.table)
+    return is_decided
 
 
 def _is_missing(rows: _Rows) -> str:
@@ -160,7 +177,8 @@ def _is_missing(rows: _Rows) -> str:
     return f"{rows.identity} NOT IN (SELECT {rows.identity} FROM {rows.table} WHERE {in_range} AND {is_candidate})"
 
 
-def _lacks_sums(store: Store, sums: _Sums, with_block: str, parameters: dict[str, str | int]) -> bool:
+def _lacks_sums(store: Store, sums: _Sums, with_block: str, parameters: dict[str, str | int]) -> bool | None:
+    """Return whether a partition lacks the sums of the block, or None if its totals fit neither answer."""
     keys = f"SELECT DISTINCT {sums.key} FROM block ORDER BY ALL LIMIT {_MAX_KEYS}"
 
     def read_totals(source: str) -> dict[str, int]:
@@ -171,4 +189,8 @@ def _lacks_sums(store: Store, sums: _Sums, with_block: str, parameters: dict[str
     # In this order, a segment that is stored meanwhile can only raise the stored sums.
     others = read_totals(sums.others)
     stored = read_totals(sums.table)
-    return any(stored.get(name, 0) == others.get(name, 0) for name in read_totals("block"))
+    own = read_totals("block")
+    surplus = {name: stored.get(name, 0) - others.get(name, 0) for name in own}
+    if 0 in surplus.values():
+        return True
+    return False if any(surplus[name] == own[name] for name in own) else None

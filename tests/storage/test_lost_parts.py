@@ -3,11 +3,12 @@
 import shutil
 import time
 from contextlib import ExitStack
+from itertools import takewhile
 
 import anyio
 import pytest
 from spanhouse_query.documents import Documents
-from spanhouse_storage import LOGS, METRICS, TRACES
+from spanhouse_storage import LOGS, METRICS, TRACES, StoreUnavailable, lost_parts
 from spanhouse_storage.ingest.frame import encode_frame
 from spanhouse_storage.leases import lease as leases
 from spanhouse_storage.leases.lease import Lease
@@ -84,8 +85,8 @@ def restarted(tmp_path_factory):
             cases = {loss: Case(store, directory, *loss) for loss in LOSSES}
             anyio.run(Lease(store.queries, "task").renew)
             anyio.run(Documents(store.queries, "view").replace, "shop", "orders", 0, "lost")
-            lost_parts = [*list_parts(store, "leases"), *list_parts(store, "documents")]
-        for part in lost_parts + [part for case in cases.values() for part in case.lost_parts]:
+            state_parts = [*list_parts(store, "leases"), *list_parts(store, "documents")]
+        for part in state_parts + [part for case in cases.values() for part in case.lost_parts]:
             shutil.rmtree(part)
         with server:
             yield store, cases
@@ -117,6 +118,30 @@ def test_unfinished_insert_of_another_collector_causes_no_duplicate(restarted, t
     store.insert_segment(tmp_path / "other", "other")
 
     totals = measure(store, TRACES, "shared")
+    assert {totals[table] for table in ("trace_index", "red_1m", "red_1h", "red_1d")} == {totals["spans_v2"]}
+
+
+@pytest.mark.parametrize("is_lost", [True, False])
+def test_sums_are_compared_again_when_another_collector_has_finished(restarted, tmp_path, monkeypatch, is_lost):
+    store, _ = restarted
+    monkeypatch.setattr(lost_parts, "_SETTLE_SECONDS", 3600)
+    now, tenant = time.time_ns(), f"interrupted-{is_lost}"
+    frame = encode_frame(tenant, now - 1, orders(now - MINUTE, now - MINUTE).SerializeToString())
+    (tmp_path / "other").write_bytes(frame)
+    (tmp_path / "own").write_bytes(encode_frame(tenant, now, orders(now - MINUTE).SerializeToString()))
+    store.insert_segment(tmp_path / "own", f"own-{tenant}")
+    if is_lost:
+        store.command(f"ALTER TABLE red_1m DELETE WHERE tenant = '{tenant}' SETTINGS mutations_sync = 1")
+    (blocks,) = store.convert(tmp_path / "other", TRACES, 1)
+    for table, block in takewhile(lambda entry: entry[0] != "arrivals", blocks):
+        store.insert_block(table, block, f"other-{tenant}")
+
+    with pytest.raises(StoreUnavailable, match="waiting for other collectors"):
+        insert_and_compare(store, tmp_path / "own", f"own-{tenant}", TRACES, now)
+    store.insert_segment(tmp_path / "other", f"other-{tenant}")
+    insert_and_compare(store, tmp_path / "own", f"own-{tenant}", TRACES, now)
+
+    totals = measure(store, TRACES, tenant)
     assert {totals[table] for table in ("trace_index", "red_1m", "red_1h", "red_1d")} == {totals["spans_v2"]}
 
 
