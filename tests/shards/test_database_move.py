@@ -18,8 +18,10 @@ from spanhouse_storage import (
     open_store,
 )
 from spanhouse_storage.database_move import checks, move_database
+from spanhouse_storage.database_move.partitions import TableMove, create_records
 
 from tests.collector.minute_rollups import create_rollup, minutes_ago
+from tests.support.clock import NOW
 from tests.support.command import invoke_command
 from tests.support.metrics import gauge, metrics_request, metrics_segment, number
 from tests.support.spans import CLIENT, SERVER, request, segment, span
@@ -31,6 +33,12 @@ WINDOWS = """
 INSERT INTO metric_numbers_5m (tenant, metric, series, until, version)
 SELECT 't', 'm', number, toStartOfDay(now()), now64(3) FROM numbers(40)
 """
+NOON = f"toDateTime({NOW // 10**9}, 'UTC')"
+ROWS = {
+    "metric_numbers": (f"(tenant, series, ts) SELECT 't', 1, {NOON} + number", "count()"),
+    "metric_numbers_5m": (f"(tenant, series, until) SELECT 't', 1, {NOON} + 300 * number", "uniqExact(until)"),
+    "red_1h": (f"(tenant, hour, spans) SELECT 't', toStartOfHour({NOON}) + 3600 * number, 1", "sum(spans)"),
+}
 ALERTS = """
 INSERT INTO alert_changes (tenant, kind, key, batch) SELECT 't', 'alert', 'a', 7;
 INSERT INTO leases (name, epoch, claim) SELECT 'alerting', 1, 7
@@ -141,6 +149,34 @@ def test_partition_is_linked_again_if_its_links_were_lost(store, old, tmp_path, 
         store.command(NEW_SPAN, {"start": start})
     move_database(store, "old")
     assert contents(store, "spans_v2", "tenant != 'new'") == contents(old, "spans_v2")
+
+
+@pytest.mark.parametrize("crash", ["loses the links", "keeps the staged parts"])
+@pytest.mark.parametrize("table", ROWS)
+def test_partition_with_new_data_is_moved_once_after_a_crash(store, old, monkeypatch, table, crash):
+    insert, measure = ROWS[table]
+    old.command(f"INSERT INTO {table} {insert} FROM numbers(5)")
+    command, target = store.command, f"spanhouse_shard.{table}"
+
+    def crash_at_move(sql, values=None):
+        if f"{table} MOVE" not in sql:
+            return command(sql, values)
+        if crash == "loses the links":
+            command(f"DROP TABLE old.staged_{table} SYNC")
+        else:  # with other parts, as after a merge
+            command(f"INSERT INTO {target} SELECT * FROM old.{table} LIMIT 2")
+            command(f"INSERT INTO {target} SELECT * FROM old.{table} LIMIT 3 OFFSET 2")
+        raise StoreUnavailable("interrupted")
+
+    create_records(store, "old")
+    move = TableMove(store, "old", table, before_step=lambda: None)
+    monkeypatch.setattr(store, "command", crash_at_move)
+    with pytest.raises(StoreUnavailable, match="interrupted"):
+        move.link()
+    monkeypatch.setattr(store, "command", command)
+    store.command(f"INSERT INTO {target} {insert} FROM numbers(5, 2)")
+    move.link()
+    assert store.rows(f"SELECT {measure} AS total FROM {target}") == [{"total": 7}]
 
 
 def test_old_retention_does_not_replace_forever(store, old, tmp_path):

@@ -1,7 +1,7 @@
 """Moving each partition of the old database exactly once, with hard links instead of copies.
 
 A partition is linked into a staging table, recorded, and then moved to its table. Before the record, linking it again
-replaces the staged parts. After the record, it is never linked again, and a repeated move finds nothing to move.
+replaces the staged parts. After the record, it is only linked again if the new table turns out to lack its rows.
 The records and staging tables are in the old database, so they exist as long as the rows that could be doubled.
 """
 
@@ -17,11 +17,12 @@ from spanhouse_storage.errors import StoreError
 from spanhouse_storage.schema_changes import change_schema
 from spanhouse_storage.sql import identifier, literal
 from spanhouse_storage.store import Store
-from spanhouse_storage.tables import HISTORY
+from spanhouse_storage.tables import HISTORY, History
 
 STAGING_PREFIX = "staged_"
 _WHOLE_TABLE = ""
 _ATTEMPTS = 5
+_SAMPLED_KEYS = 10_000
 
 # target: id of the new table, so that a database that was created again gets everything again.
 # block: the highest block number of the old partition, which only inserts increase.
@@ -41,7 +42,7 @@ WHERE database = {old:String} AND table = {table:String} AND active AND rows > 0
 GROUP BY partition_id ORDER BY partition_id DESC
 """
 _TABLE = """
-SELECT toString(uuid) AS id, engine_full AS engine FROM system.tables
+SELECT toString(uuid) AS id, engine_full AS engine, sorting_key FROM system.tables
 WHERE database = {database:String} AND name = {table:String}
 """
 _PART_HASHES = """
@@ -93,6 +94,10 @@ class TableMove:
         (target,) = store.rows(_TABLE, {"database": self._database, "table": table})
         self._key = {"old": old, "target": target["id"]}
         self._is_replicated = target["engine"].startswith("Replicated")
+        self._sorting_key = target["sorting_key"]
+        self._history = HISTORY.get(table, History())
+        merges_rows = not target["engine"].removeprefix("Replicated").startswith("MergeTree")
+        self._is_idempotent = merges_rows and not self._history.measure.startswith("sum(")
         partitions = self._partitions(table).values()
         self.rows = sum(partition.rows for partition in partitions)
         self._last_block = max((partition.block for partition in partitions), default=0)
@@ -115,14 +120,9 @@ class TableMove:
                 self._before_step()
                 if name not in records:
                     self._record(name, self._stage(name).block)
-                elif self.table in HISTORY and HISTORY[self.table].insert == "arrived":
-                    # Not all: a deletion may have removed some, and a repeated segment may have brought some.
-                    if 2 * self._count_moved_rows(name) > partition.rows:
-                        continue
-                    self._stage(name)
-                elif not self._has_parts(name):  # the links were lost
-                    self._stage(name)
-                elif self._was_moved(name):
+                elif self._is_idempotent or not self._was_moved(name, partition):
+                    self._stage(name)  # a crash may have lost the links
+                else:
                     continue
                 self._store.command(
                     f"ALTER TABLE {self._staging} MOVE PARTITION ID {literal(name)} TO TABLE {self._target}"
@@ -162,35 +162,56 @@ class TableMove:
                 return partition
         raise StoreError(f"the partition {name} of {self.source} has {partition.rows} rows, but its link has {staged}")
 
-    def _count_moved_rows(self, name: str) -> int:
-        """Count the new table's rows from the segments of an old partition. Unlike parts, they outlast merges."""
+    def _was_moved(self, name: str, partition: _Partition) -> bool:
+        """Return whether an earlier run has moved a recorded partition. Rows show it, because they outlast merges.
+
+        Suppose that the old `red_1h` has 50, 40 and 10 spans in three hours. If the new one has 50, 40 and 17, they
+        were moved; with 0, 0 and 17 they were not. The last hour proves nothing, because it has new data.
+        """
         self._sync_replicas()
+        # The majority decides: a deletion may have removed some rows, and a repeated segment may have brought some.
+        if self._history.insert == "arrived":
+            return 2 * self._count_moved_rows(name) > partition.rows
+        old, new = self._measure_keys(name)
+        missing = sum(amount for key, amount in old.items() if new.get(key, 0) < amount)
+        equal = sum(amount for key, amount in old.items() if new.get(key, 0) == amount)
+        if 2 * missing > sum(old.values()):
+            return False
+        return equal > missing or self._has_staged_parts(name)
+
+    def _count_moved_rows(self, name: str) -> int:
+        """Count the new table's rows from the segments of an old partition."""
         condition = f"_partition_id = {literal(name)}"
         is_old = f"arrived IN (SELECT arrived FROM {self.source} WHERE {condition})"
         (row,) = self._store.rows(f"SELECT count() AS total FROM {self._target} WHERE {condition} AND {is_old}")
         return int(row["total"])
+
+    def _measure_keys(self, name: str) -> tuple[dict[int, int], dict[int, int]]:
+        """Return the amounts in the old and the new table, for a sample of the keys of an old partition."""
+        key, condition = f"cityHash64({self._sorting_key})", f"_partition_id = {literal(name)}"
+        (row,) = self._store.rows(f"SELECT uniq({key}) AS total FROM {self.source} WHERE {condition}")
+        condition += f" AND modulo({key}, {row['total'] // _SAMPLED_KEYS + 1}) = 0"
+        condition += f" AND {key} IN (SELECT {key} FROM {self.source} WHERE {condition})"
+
+        def measure(table: str) -> dict[int, int]:
+            columns = f"{key} AS key_hash, {self._history.measure} AS amount"
+            rows = self._store.rows(f"SELECT {columns} FROM {table} WHERE {condition} GROUP BY key_hash")
+            return {row["key_hash"]: row["amount"] for row in rows}
+
+        return measure(self.source), measure(self._target)
 
     def _sync_replicas(self) -> None:
         if self._is_replicated:
             for table in (self._staging, self._target):
                 self._store.command(f"SYSTEM SYNC REPLICA {table} LIGHTWEIGHT")
 
-    def _has_parts(self, name: str) -> bool:
-        """Return whether the staging table or the new table has a partition, once both are up to date."""
-        self._sync_replicas()
-        tables = ((self._old, self._staging_name), (self._database, self.table))
-        return any(self._part_hashes(database, table, name, with_merged=False) for database, table in tables)
-
-    def _was_moved(self, name: str) -> bool:
-        """Return whether an earlier run has moved a staged partition.
+    def _has_staged_parts(self, name: str) -> bool:
+        """Return whether the new table has all parts that are still staged.
 
         A replicated table gets the parts before the staging table drops them, and the server may crash in between.
         """
         staged = self._part_hashes(self._old, self._staging_name, name, with_merged=False)
-        if not staged <= self._part_hashes(self._database, self.table, name, with_merged=True):
-            return False
-        self._store.command(f"ALTER TABLE {self._staging} DROP PARTITION ID {literal(name)}")
-        return True
+        return staged <= self._part_hashes(self._database, self.table, name, with_merged=True)
 
     def _part_hashes(self, database: str, table: str, partition: str, *, with_merged: bool) -> set[str]:
         parameters = {"database": database, "table": table, "partition": partition, "with_merged": with_merged}
