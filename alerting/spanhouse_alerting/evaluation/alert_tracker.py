@@ -92,6 +92,18 @@ class AlertTracker:
         versions = (*self._initial.values(), *self.versions)
         return {(alert.key, alert.active_at): alert for alert in versions if alert.group}.values()
 
+    def count_steps_to_change(self, job: Job, result: RuleResult) -> int:
+        """Return the number of steps up to and including the first at which an alert of the rule may change."""
+        states = {key: self._alerts[key].state for key in self._list_keys(job.rule)}
+        active = {key for key, state in states.items() if state != "resolved"}
+        outputs = {fingerprint(output.labels): output for output in result.outputs}
+        if "pending" in states.values() or active - outputs.keys():
+            return 1
+        may_change = np.zeros(job.instants.count, np.bool_)
+        for key, output in outputs.items():
+            may_change |= (output.rows != FALSE) != (key in active)
+        return int(may_change.argmax()) + 1 if may_change.any() else job.instants.count
+
     def observe(self, observation: Observation) -> None:
         rule = observation.job.rule
         outputs = {fingerprint(output.labels): output for output in observation.result.outputs}
@@ -101,7 +113,7 @@ class AlertTracker:
                 self._advance(key, output, observation)
         own_keys = (key for key in self._keys_by_rule.get(rule.id, ()) if self._alerts[key].rule == rule.id)
         self._advance_absent((key for key in own_keys if key not in outputs and key not in done), observation)
-        if observation.job.has_later_instants:  # at which the new alerts may be absent
+        if observation.job.later:  # at which the new alerts may be absent
             new_keys = (key for key in outputs if (alert := self.get(key)) and alert.rule == rule.id)
             self._keys_by_rule[rule.id] = list(dict.fromkeys((*self._keys_by_rule[rule.id], *new_keys)))
         if rule in self._observations:
@@ -195,7 +207,7 @@ class AlertTracker:
                 continue
             if version.is_flapping:
                 version = transitions.calm_down(version, at)
-            is_last = at == job.instants.last and not job.has_later_instants
+            is_last = at == job.instants.last and not job.later
             if version is not alert or version.rule != rule.id or (job.refreshes and is_last):
                 version = self._describe(version, observation, row, step)
                 if repr(version) != repr(alert):  # NaN is not equal to itself

@@ -48,7 +48,7 @@ class Job:
 
     offset: how much earlier than the instants the data is read. refreshes: whether steady alerts get a new value and
     annotations. waits_since: the first instant that still waits if the job fails. status, has_timed_out: the outcome,
-    without the failures of earlier jobs. has_later_instants: whether `take_first` has left some for later.
+    without the failures of earlier jobs. later: the instants that `keep_first` has left.
     """
 
     rule: PreparedRule
@@ -58,7 +58,7 @@ class Job:
     waits_since: int | None = None
     status: RuleStatus = field(init=False)
     has_timed_out: bool = False
-    has_later_instants: bool = False
+    later: Steps | None = None
 
     @property
     def steps(self) -> Steps:
@@ -71,12 +71,15 @@ class Job:
         """Whether the evaluated job can go on with later instants in the same round."""
         return self.status.waits_since is None and not self.has_timed_out
 
-    def take_first(self, instants: Steps) -> Steps | None:
-        """Make the first of some instants the only one of the job, and return the others."""
-        self.instants = replace(instants, end=instants.start)
-        self.waits_since = self.waits_since and instants.start
-        self.has_later_instants = instants.count > 1
-        return instants.split(1)[1]
+    def keep_first(self, count: int) -> None:
+        """Leave all but the first instants for `resume`."""
+        first, self.later = self.instants.split(count)
+        self.instants = first or self.instants
+
+    def resume(self) -> None:
+        """Go on with the instants that `keep_first` has left."""
+        self.instants, self.later = self.later or self.instants, None
+        self.waits_since = self.waits_since and self.instants.start
 
     def plan(self) -> list[Read]:
         """Return what the rule will read, by evaluating it without data. Errors are left to `evaluate`.

@@ -85,24 +85,24 @@ class Round:
         """Evaluate jobs that do not read each other.
 
         A rule such as `total = total + new` needs its result for 12:01 to compute 12:02. So it takes one instant at a
-        time, as does a rule that reads its own alerts. If time runs out, its other instants wait for the next round,
-        and so do the rules that read it.
+        time. A rule that reads its own alerts is evaluated again after each instant at which they may change. If time
+        runs out, the other instants wait for the next round, and so do the rules that read these.
         """
-        later: dict[Job, Steps | None] = {}
-        for job in stage:
-            if self.recorder and (job.rule.reads_own_series or job.rule.reads_own_alerts):
-                later[job] = job.take_first(job.instants)
         await self._run_jobs(stage, all_jobs)
         deadline = time.monotonic() + _MAX_STEPWISE_SECONDS
-        while unfinished := {job: rest for job, rest in later.items() if rest and job.can_continue}:
+        while unfinished := [job for job in stage if job.later and job.can_continue]:
             if time.monotonic() >= deadline:
-                for job, rest in unfinished.items():
-                    job.status = replace(job.status, waits_since=rest.start)
+                for job in unfinished:
+                    job.status = replace(job.status, waits_since=job.later.start if job.later else None)
                 return
-            later = {job: job.take_first(rest) for job, rest in unfinished.items()}
-            await self._run_jobs(list(later), all_jobs)
+            for job in unfinished:
+                job.resume()
+            await self._run_jobs(unfinished, all_jobs)
 
     async def _run_jobs(self, jobs: Sequence[Job], all_jobs: Sequence[Job]) -> None:
+        for job in jobs:
+            if self.recorder and job.rule.reads_own_series:
+                job.keep_first(1)
         reader = self._reader = self._reader or await self._open_reader(all_jobs)
         recorded: dict[Job, RuleResult] = {}
         for first in range(0, len(jobs), _BATCH_SIZE):
@@ -217,6 +217,9 @@ class Round:
             check_deadline()
             try:
                 whole_result, inputs = evaluate(job)
+                if self.recorder and job.rule.reads_own_alerts:
+                    job.keep_first(self.alerts.count_steps_to_change(job, whole_result))
+                    whole_result = whole_result.first_steps(job.instants.count)
                 wait = min((*waits[job], *self._inherit_waits(job)), default=None)
                 if not (result := job.postpone(wait, whole_result)):
                     continue
