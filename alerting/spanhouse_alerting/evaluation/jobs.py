@@ -48,7 +48,7 @@ class Job:
 
     offset: how much earlier than the instants the data is read. refreshes: whether steady alerts get a new value and
     annotations. waits_since: the first instant that still waits if the job fails. status, has_timed_out: the outcome,
-    without the failures of earlier jobs.
+    without the failures of earlier jobs. later: the instants that `keep_first` has left.
     """
 
     rule: PreparedRule
@@ -58,12 +58,28 @@ class Job:
     waits_since: int | None = None
     status: RuleStatus = field(init=False)
     has_timed_out: bool = False
+    later: Steps | None = None
 
     @property
     def steps(self) -> Steps:
         """The times of the data. Single instants of groups with different intervals are equal, so they share reads."""
         steps = self.instants.offset(self.offset)
         return steps if steps.count > 1 else Steps.at(steps.start)
+
+    @property
+    def can_continue(self) -> bool:
+        """Whether the evaluated job can go on with later instants in the same round."""
+        return self.status.waits_since is None and not self.has_timed_out
+
+    def keep_first(self, count: int) -> None:
+        """Leave all but the first instants for `resume`."""
+        first, self.later = self.instants.split(count)
+        self.instants = first or self.instants
+
+    def resume(self) -> None:
+        """Go on with the instants that `keep_first` has left."""
+        self.instants, self.later = self.later or self.instants, None
+        self.waits_since = self.waits_since and self.instants.start
 
     def plan(self) -> list[Read]:
         """Return what the rule will read, by evaluating it without data. Errors are left to `evaluate`.
