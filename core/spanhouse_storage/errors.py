@@ -244,7 +244,7 @@ def is_unsupported(error: StoreError | ClickHouseError) -> bool:
     return code_of(error.__cause__ or error) in _UNSUPPORTED
 
 
-def is_denied(error: StoreError | ClickHouseError) -> bool:
+def is_denied(error: StoreError) -> bool:
     return code_of(error.__cause__ or error) in _DENIED
 
 

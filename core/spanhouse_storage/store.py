@@ -92,7 +92,6 @@ class Store:
 
     def __init__(self, engine: Engine, config: StoreConfig, inspection: Inspection | None = None) -> None:
         self._backend = _Backend(engine, config.engine, inspection)
-        self._unconfirmed_blocks: set[tuple[str, str, int]] = set()
         self._recorder_lock = threading.Lock()
         self._is_closed = False
         self.secret_keys = config.secret_keys
@@ -240,16 +239,8 @@ class Store:
 
         Calls for different shards may run at the same time, and so may those that name another inserter.
         """
-        key = (table, token, shard.number)
-        # A repetition waits for the quorum of the first attempt. ClickHouse also reports success if the replicas give
-        # that part up instead. They have then forgotten the token, so one more repetition stores the block.
-        times = 2 if key in self._unconfirmed_blocks else 1
-        if shard.quorum > 1:
-            self._unconfirmed_blocks.add(key)
         with self._loader(signal, inserter or self.inserter, shard) as client:
-            for _ in range(times):
-                self._backend.engine.insert_block(client, table, block, token)
-        self._unconfirmed_blocks.discard(key)
+            self._backend.engine.insert_block(client, table, block, token)
 
     def protobuf(self, message: str) -> Settings:
         """Return the settings with which `queries.raw` returns `message` of otlp.proto in the format `Protobuf`."""

@@ -38,18 +38,6 @@ def test_inserts_and_queries_use_another_replica(cluster, collector, query_servi
         assert_stored_once(cluster, tenant, number * SPANS)
 
 
-def test_data_stays_in_the_log_until_both_replicas_have_it(cluster, tenant, tmp_path):
-    writer, other = cluster.shard(1)
-    with running_collector(tmp_path / "collector", *cluster.flags(writer)) as collector:
-        with lagging(other):
-            collector.export(calls(), tenant)
-            eventually(lambda: count_on_shard(writer, tenant))
-            assert log_status(collector)["bytes"]
-        wait_until_stored(collector)
-    assert count_on_shard(other, tenant) == count_on_shard(writer, tenant)
-    assert_stored_once(cluster, tenant, SPANS)
-
-
 def test_services_start_while_a_replica_is_down(cluster, tenant, tmp_path):
     cluster.servers["s1r1"].kill()
     with (

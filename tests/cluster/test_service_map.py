@@ -23,7 +23,7 @@ async def test_minute_waits_for_announced_spans(cluster, tenant, tmp_path):
     reader, writer = cluster.shard(1)  # rollups read the first replica, and a server inserts into its own tables
     path = tmp_path / "spans"
     path.write_bytes(segment([calls(minutes_ago(5)).SerializeToString()], tenant=tenant))
-    with cluster.open(writer, quorum=1) as store:
+    with cluster.open(writer) as store:
         rollup = create_rollup(store)
         with lagging(reader, f"{SHARD_DATABASE}.spans_v2"):
             store.insert_segment(path, tenant)

@@ -24,7 +24,7 @@ def spans_file(tmp_path, tenant):
 
 def insert_through_each(servers, cluster, path, token, *signal, database=DATABASE):
     for server in servers:
-        with cluster.open(server, database, quorum=1) as store:  # the other replica may lag
+        with cluster.open(server, database) as store:
             store.insert_segment(path, token, *signal)
 
 

@@ -166,8 +166,6 @@ class ShardInserts:
                 # The exporter then checks what the shard has of the segment.
                 return StoreError("other collectors have stored so much that the shard may not recognize a repetition")
             blocks[:] = self._store.blocks_to_insert(blocks, age, insert.shard)
-            if insert.error:  # the quorum may have changed since
-                insert.shard = self._store.shards.current()[insert.shard.number]
             while blocks:
                 self._store.insert_block(*blocks[0], insert.token, self._signal.storage_signal, insert.shard)
                 del blocks[0]

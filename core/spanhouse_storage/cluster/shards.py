@@ -10,13 +10,13 @@ from clickhouse_connect.driver.client import Client
 from clickhouse_connect.driver.exceptions import ClickHouseError
 
 from spanhouse_storage.cluster.layout import Layout
-from spanhouse_storage.cluster.quorum import WRITABLE_REPLICAS, WritableReplica, choose_quorum_of_pair
-from spanhouse_storage.errors import SchemaError, StoreUnavailable, is_denied, query_error
+from spanhouse_storage.errors import SchemaError, StoreUnavailable, query_error
 
 logger = logging.getLogger(__name__)
 
 REFRESH_SECONDS = 10.0
 _INSERT_TIMEOUT = 40  # seconds after which a replica that hangs is given up, and the retry takes another
+_MIN_REPLICAS_FOR_QUORUM = 3  # with two, a quorum would stop inserts at each restart of a server
 
 HISTORY = "SELECT toUnixTimestamp(min(since)) AS start, names FROM shards GROUP BY names ORDER BY length(names)"
 PRESENT = """
@@ -43,7 +43,7 @@ class Shard(NamedTuple):
 
 
 class ShardMap:
-    """Follows the shards that are in use, for any thread. quorum: None to choose it by the state of the replicas."""
+    """Follows the shards that are in use, for any thread. quorum: None to choose it by the number of replicas."""
 
     def __init__(self, open_client: Callable[[], Client], layout: Layout, quorum: int | None) -> None:
         self._open_client = open_client
@@ -53,7 +53,6 @@ class ShardMap:
         self._lock = threading.Lock()
         self._shards: list[Shard] = []
         self._expiry = 0.0
-        self._was_denied = False
 
     def current(self, at_least: int = 1) -> list[Shard]:
         """Return the shards, or the last known ones if ClickHouse is unavailable. Raises StoreError.
@@ -90,29 +89,10 @@ class ShardMap:
             raise StoreUnavailable("the server does not know the shards yet; run `spanhouse migrate` with its address")
         used = history[-1][1]
         require_order(used, [name for name, _ in present])
-        sizes = dict(present[: len(used)])
-        pairs = [name for name, replicas in sizes.items() if replicas == 2]
-        quorums = {name: self._quorum or min(replicas, 2) for name, replicas in sizes.items()}
-        if pairs and not self._quorum:
-            quorums |= self._read_quorums(self._client, pairs)
-        return [Shard(number, name, quorums[name]) for number, name in enumerate(sizes)]
-
-    def _read_quorums(self, client: Client, pairs: Sequence[str]) -> dict[str, int]:
-        """Return the quorums of the shards with two replicas."""
-        databases = {"database": self._layout.database, "shards": self._layout.shard_database}
-        try:
-            replicas = [WritableReplica(*row) for row in client.query(WRITABLE_REPLICAS, databases).result_rows]
-        except ClickHouseError as error:
-            if not is_denied(error):
-                raise StoreUnavailable(f"cannot read the state of the replicas: {error}") from error
-            if not self._was_denied:
-                logger.warning(
-                    "inserts wait for only one of two replicas, so the loss of a server can lose data; grant "
-                    "`store_user` SELECT on system.replicas and system.replication_queue, or set `store_quorum`"
-                )
-            self._was_denied = True
-            return dict.fromkeys(pairs, 1)
-        return {name: choose_quorum_of_pair([each for each in replicas if each.shard == name]) for name in pairs}
+        return [
+            Shard(number, name, self._quorum or (2 if replicas >= _MIN_REPLICAS_FOR_QUORUM else 1))
+            for number, (name, replicas) in enumerate(present[: len(used)])
+        ]
 
 
 def require_order(used: Sequence[str], present: Sequence[str]) -> None:

@@ -174,8 +174,8 @@ class Settings:
         "User on the ClickHouse server. Needs all privileges on the database, TABLE ENGINE, and SELECT on "
         "system.processes, system.parts, system.detached_parts and system.metrics. On a cluster, it must exist on "
         "every server, and also needs all privileges on the database with the suffix `_shard`, REMOTE, and SELECT on "
-        "system.clusters, system.macros, system.replicas and system.replication_queue. To add servers, it also needs "
-        "SYSTEM LISTEN, SYSTEM DROP REPLICA and SELECT on system.zookeeper.",
+        "system.clusters, system.macros and system.replicas. To add servers, it also needs SYSTEM LISTEN, SYSTEM DROP "
+        "REPLICA and SELECT on system.zookeeper.",
     )
     store_password: str = STORE.option(
         types.SECRET,
@@ -200,8 +200,8 @@ class Settings:
     store_quorum: int = STORE.option(
         types.count(0, 9),
         0,
-        "Replicas of a shard that must have received data before it leaves the WAL. 0: two, but one in a shard "
-        "with a single replica, or with two of which one is down or lags.",
+        "Replicas of a shard that must have received data before it leaves the WAL. 0: two if the shard has at "
+        "least three replicas, otherwise one.",
     )
     store_ca_cert: Path | None = STORE.option(
         types.READABLE_FILE,
