@@ -1589,6 +1589,8 @@ export type ExaminedRange = {
     traces: number;
     /** Their estimated share of the stored traces. */
     kept: number;
+    /** Number of traces that were left out for their many spans. */
+    large_traces: number;
 };
 
 export type Expectations = {
