@@ -24,6 +24,7 @@ _KINDS = """(type IN ('histogram', 'exponential_histogram') OR type = 'sum' AND 
 _MAX_IDS = 2000  # they are a parameter of a statement
 _JITTER_MS = 2000
 _SHARED = -1  # in place of a start time: the key that marks a series as shared
+_UNKNOWN_WRITERS = 0  # in place of an id: writers that started before its time may have been sent under another id
 
 
 @dataclass(slots=True)
@@ -45,7 +46,7 @@ class Positions:
 
     def is_new(self, point: Row) -> bool:
         """Return whether all that the writer of a point has counted is to be sent."""
-        return bool(self.since <= point["started_at"] < point["at"])
+        return bool(max(self.since, self.times.get(_UNKNOWN_WRITERS, 0)) <= point["started_at"] < point["at"])
 
     def move(self, point: Row) -> None:
         self.times[self.find_key(point)] = point["at"]

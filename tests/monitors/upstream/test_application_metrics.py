@@ -10,7 +10,9 @@ from opentelemetry.sdk.metrics.export import AggregationTemporality, InMemoryMet
 from opentelemetry.sdk.metrics.view import ExplicitBucketHistogramAggregation, ExponentialBucketHistogramAggregation
 from opentelemetry.sdk.resources import Resource
 from spanhouse_monitors.upstream.rollups import decode_rollups
+from spanhouse_storage.migrations.one_layout.upstream_positions import exclude_running_writers
 
+from tests.migrations.old_records import run_steps
 from tests.monitors.upstream.tiers import MINUTE, START
 from tests.support.metrics import counter, histogram, metrics_request, number
 
@@ -48,6 +50,22 @@ async def test_counter_is_sent_as_increases_across_a_gap_and_a_restart(region, t
 
     assert total(top) == {"cart": 12 + 100 + 20}
     assert b"secret" not in b"".join(to_top.bodies)
+
+
+@pytest.mark.slow
+async def test_running_process_is_not_sent_again_when_an_upgrade_changes_its_id(region, top, to_top):
+    region.insert(orders(0, 1000, host="old id"), orders(0, 7, host="same id"))
+    await region.start(to_top.url, **SELECTED).step(after(0))
+
+    await run_steps(region.store, exclude_running_writers)
+
+    for minute in (1, 2):
+        region.insert(orders(minute, 1000 + minute, host="new id"), orders(minute, 7 + 10 * minute, host="same id"))
+        region.insert(orders(minute, 100 * minute, started=0.5, host="new process"))
+        await region.start(to_top.url, **SELECTED).step(after(minute))
+    region.insert(orders(3, 5000, host="late with a new id"))
+    await region.start(to_top.url, **SELECTED).step(after(3))
+    assert total(top) == {"cart": 1000 + 1 + 27 + 200}
 
 
 @pytest.mark.parametrize("seed", range(2))

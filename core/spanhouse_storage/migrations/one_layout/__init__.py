@@ -13,6 +13,7 @@ from spanhouse_storage.migrations.one_layout import (
     request_classes,
     span_key,
     spans_of_views,
+    upstream_positions,
 )
 from spanhouse_storage.migrations.upgrade import Upgrade
 
@@ -26,6 +27,7 @@ STEPS = (
     alerting_records.complete_groups,
     alert_series.cover_series,
     documents.convert_documents,
+    upstream_positions.exclude_running_writers,
 )
 
 
