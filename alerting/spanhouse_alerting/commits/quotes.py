@@ -56,7 +56,7 @@ _EXPIRED_RECORDS = f"""
 SELECT kind, key FROM (
     SELECT * FROM {CHANGES} WHERE {OF_TENANT} AND {IS_VALID}
     UNION ALL
-    SELECT * FROM {USER_CHANGES} WHERE {OF_TENANT} AND kind = 'external_alert')
+    SELECT * FROM {USER_CHANGES} WHERE {OF_TENANT})
 GROUP BY kind, key
 HAVING argMax(expires_at, (version, batch)) <= %d AND max(%s)
 """

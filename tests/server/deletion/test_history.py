@@ -4,6 +4,7 @@ import anyio
 import pytest
 from spanhouse_alerting.commits.journal import Journal
 from spanhouse_alerting.external_alerts import ExternalAlert
+from spanhouse_alerting.records.acknowledgement import Acknowledgement
 from spanhouse_alerting.records.alert import Alert
 from spanhouse_monitors.upstream.ledger import Ledger, Revision
 from spanhouse_runtime.units import DAY_MS, unix_milliseconds
@@ -47,6 +48,21 @@ def test_past_alerts_go_with_their_labels_and_firing_ones_stay(tenant, where, re
     anyio.run(journal.refresh)
     assert list(journal.states[tenant.name][Alert].values()) == [firing]
     assert "cannot read a stored record" not in caplog.text
+
+
+def test_past_acknowledgements_go_with_their_tenant_and_a_renewed_one_stays(tenant):
+    now = unix_milliseconds()
+    journal = Journal(tenant.store, [Acknowledgement], is_only_process=True)
+    assert anyio.run(journal.try_to_lead)
+    renewed = Acknowledgement(target="renewed", by="ops", at=now, until=now + DAY_MS)
+    anyio.run(journal.commit, {tenant.name: [Acknowledgement(target="renewed", by="ops", at=1, until=now - DAY_MS)]})
+    past = Acknowledgement(target="past", by=MARKER, at=1, until=now - DAY_MS)
+    anyio.run(journal.write, tenant.name, [renewed, past])
+
+    tenant.send("/deletions", {"tenant": tenant.name})
+
+    rows = rows_with(read_rows(tenant.store), tenant.name)
+    assert (MARKER in str(rows), str(renewed.until) in str(rows["alert_acts"])) == (False, True)
 
 
 def test_histograms_for_upstream_go_with_their_tenant(tenant):
