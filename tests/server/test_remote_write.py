@@ -151,10 +151,12 @@ def test_waiting_exemplar_stays_for_a_retry_and_needs_limited_memory():
     assert [len(waiting.take(metric, {b"le": [(time, 0)]})) for time in (15, 15, 30)] == [1, 1, 0]
     assert (metric in waiting, repairs.count) == (False, 0)
 
+    waiting.add(other := ("mail", b"wait_bucket"), b"le", b"exemplar", repairs)
     series = {bytes([number]) * 2**20: [(15, 0)] for number in range(40)}
     for attributes in series:
         waiting.add(metric, attributes, b"exemplar", repairs)
     assert 0 < repairs.count == len(series) - len(waiting.take(metric, series))
+    assert (other in waiting, "wait_bucket" in repairs.example) == (True, False)
 
 
 def test_unusable_exemplars_are_counted_and_fail_no_request(server, tenant):

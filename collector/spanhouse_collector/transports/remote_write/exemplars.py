@@ -10,7 +10,7 @@ Prometheus sends the exemplars of a scrape after all its samples, and so often i
 import re
 import threading
 from bisect import bisect_left
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 
 from google.protobuf.message import DecodeError
@@ -40,21 +40,21 @@ class WaitingExemplars:
     def __init__(self) -> None:
         # By metric, attributes and exemplar: the time of the sample that has got it, or None.
         self._metrics: dict[_Metric, dict[bytes, dict[bytes, int | None]]] = {}
-        self._size = 0
+        self._sizes: Counter[str] = Counter()  # by tenant
         self._lock = threading.Lock()
 
     def __contains__(self, metric: _Metric) -> bool:
         return metric in self._metrics
 
     def add(self, metric: _Metric, attributes: bytes, exemplar: bytes, repairs: Repairs) -> None:
-        """Let an exemplar wait. If there is no room, the others are left out, and counted in `repairs`."""
+        """Let an exemplar wait. If there is no room, the tenant with the most loses them, as `repairs` counts."""
         with self._lock:
-            if self._size > _MAX_WAITING_BYTES:
-                self._clear(repairs)
+            if self._sizes.total() > _MAX_WAITING_BYTES:
+                self._clear(max(self._sizes, key=self._sizes.__getitem__), repairs)
             exemplars = self._metrics.setdefault(metric, {}).setdefault(attributes, {})
             if exemplar not in exemplars:
                 exemplars[exemplar] = None
-                self._size += _size_of(metric, attributes, exemplar)
+                self._sizes[metric[0]] += _size_of(metric, attributes, exemplar)
 
     def take(self, metric: _Metric, samples: _Samples) -> list[_Entry]:
         """Return the exemplars for some samples. They stay until a later sample, because a request can be retried."""
@@ -69,20 +69,20 @@ class WaitingExemplars:
                         entries.append((attributes, exemplar))
                     else:
                         del exemplars[exemplar]
-                        self._size -= _size_of(metric, attributes, exemplar)
+                        self._sizes[metric[0]] -= _size_of(metric, attributes, exemplar)
                 if not exemplars:
                     del series[attributes]
             if not series:
                 self._metrics.pop(metric, None)
         return entries
 
-    def _clear(self, repairs: Repairs) -> None:
-        for (_, name), series in self._metrics.items():
-            for exemplars in series.values():
+    def _clear(self, tenant: str, repairs: Repairs) -> None:
+        for metric in [metric for metric in self._metrics if metric[0] == tenant]:
+            for exemplars in self._metrics.pop(metric).values():
                 for taken_at in exemplars.values():
-                    if taken_at is None:
-                        repairs.add("an exemplar that waited for a sample, of the metric", name.decode())
-        self._metrics, self._size = {}, 0
+                    if taken_at is None:  # the sender may be another tenant, so this names no metric
+                        repairs.add("an exemplar that waited for a sample, beyond these bytes:", _MAX_WAITING_BYTES)
+        del self._sizes[tenant]
 
 
 class Exemplars:
