@@ -84,7 +84,7 @@ FROM spans_v2
 WHERE {where} AND ({in_minutes}) AND {is_stored}
     AND ({{max_duration:UInt64}} = 0 OR duration <= {{max_duration:UInt64}})
     AND (own_minute >= {{start:Int64}} OR span_id IN (
-        SELECT span_id FROM spans_v2 WHERE tenant = {{tenant:String}} AND ({in_minutes})
+        SELECT span_id FROM spans_v2 WHERE {where} AND ({in_minutes})
             AND ts < fromUnixTimestamp64Milli({{start:Int64}}, 'UTC') AND NOT ({was_stored})))
 ORDER BY was_stored DESC
 LIMIT 1 BY trace_id, span_id, kind
@@ -202,7 +202,7 @@ class Count(ConfiguredAnalysis):
         if totals is None or totals.group_by != self.group_by or totals.expires_at <= now:
             totals = CountTotals(analysis=self.id, group_by=self.group_by, until=latest - MINUTE_MS)
         if totals.until > latest + _MAX_DELAY:  # the clock was set back
-            totals = replace(totals, until=latest - MINUTE_MS)
+            totals = replace(totals, until=latest - MINUTE_MS, stored_until=None)
         until = max(totals.until, min(latest, totals.until + _MINUTES_PER_RUN * MINUTE_MS))
         groups = {group.key: group for group in totals.groups if group.increased_at > until - DAY_MS}
         increases: dict[tuple[int, int], float] = {}
@@ -264,7 +264,7 @@ class Count(ConfiguredAnalysis):
                 seen=progress["stored_until"] if seen is None else seen,
                 stored_until=progress["stored_until"],
             )
-        return rows, progress["stored_until"]
+        return rows, max(seen or 0, progress["stored_until"])  # a replica may lag
 
     def _build_statement(self, where: str, in_minutes: str, segments: str, bind: Bindings) -> str:
         subject = _SUBJECTS[self.signal]
