@@ -30,6 +30,7 @@ from spanhouse_collector.admission.service_names import ServiceNames
 from spanhouse_collector.background_job import BackgroundJob
 from spanhouse_collector.config import CollectorConfig
 from spanhouse_collector.corrections.job import Corrections
+from spanhouse_collector.deletion_answers import DeletionAnswers
 from spanhouse_collector.edges.rollup import EdgeRollup
 from spanhouse_collector.edges.sharing import Presence, TaskWorker
 from spanhouse_collector.exporter.quarantine_retries import run_retries
@@ -123,12 +124,14 @@ class Collector:
             if store.is_embedded:  # otherwise, other collectors may store spans
                 await wait_for_spans()
 
+        self._deletion_answers = DeletionAnswers(store, data, self.seal)
         presence = Presence(store)
         series_limits = SeriesLimits(store, config.max_series)
         edges = self._edges = EdgeRollup(store, config.rollup, insert_limiter, self._metrics, presence.name)
         metric_rollup = self._metric_rollup = MetricRollup(store, config.rollup, insert_limiter, self._metrics)
         self._background_jobs: dict[BackgroundJob, tuple[Callable[[], Awaitable[None]] | None, RollupLease | None]] = {
             lease: (None, None),
+            self._deletion_answers: (None, None),
             edges: (wait_for_own_spans, lease),
             Corrections(store, config.rollup, insert_limiter, self._metrics): (None, lease),
             presence: (None, None),
@@ -301,7 +304,7 @@ class Collector:
             await stop_tasks(task)
         for pipeline in self._pipelines:
             pipeline.close()
-        await self._lease.release()
+        await asyncio.gather(self._lease.release(), self._deletion_answers.leave())
         if segments := self._waiting_segments():
             logger.info(
                 "the remaining data in the WAL will be stored after the next start", extra={"segments": segments}

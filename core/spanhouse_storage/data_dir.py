@@ -12,7 +12,7 @@ from spanhouse_storage.errors import DataDirectoryBusy, StoreError
 _OWN_NAMES = (
     *("engine", "engine.promoted", "promotion", "log", "quarantine", "agent"),
     *("lock", "epoch", "has_engine", "has_size_limit", "restoring", "restored"),
-    *("spanhouse.json", "owner.token", "privacy_rules.json", "privacy-suffix.key"),
+    *("spanhouse.json", "owner.token", "privacy_rules.json", "privacy-suffix.key", "collector_name"),
 )
 
 
@@ -27,6 +27,7 @@ class DataDirectory:
     engine_marker: file that says that `engine` has a database, which may be on another disk.
     size_limit_marker: file that says that `default_max_data_size` applies to the store.
     privacy_rules: a copy of those that admins have saved, in case their table is damaged.
+    collector_name: file with the name by which the deletions of a ClickHouse server know this directory.
     """
 
     def __init__(self, path: Path) -> None:
@@ -42,6 +43,7 @@ class DataDirectory:
         self.runtime = path / "spanhouse.json"
         self.owner_token = path / "owner.token"
         self.privacy_rules = path / "privacy_rules.json"
+        self.collector_name = path / "collector_name"
         self.restoring = path / "restoring"
         self.restored = path / "restored"
         self._lock_file: int | None = None

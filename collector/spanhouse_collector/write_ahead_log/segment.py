@@ -85,6 +85,12 @@ def create_token() -> str:
     return f"{time.time_ns():020d}-{secrets.token_hex(4)}"
 
 
+def list_tokens(log: Path, originals: tuple[str, ...] = ("",)) -> set[str]:
+    """Return the tokens of the segments of all signals. originals: only these, and the segments that replace them."""
+    tokens = {SHARDS_MARK.sub("", path.stem) for path in log.glob(f"*/*{SEGMENT_SUFFIX}")}
+    return {token for token in tokens if token.startswith(originals)}
+
+
 def find_read_error(path: Path) -> OSError | None:
     """Return the error if a file is permanently unreadable. Others, such as too many open files, are ignored."""
     try:

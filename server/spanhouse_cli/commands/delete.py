@@ -48,10 +48,26 @@ def _selector(*names: str, metavar: str, text: str) -> Callable[[Callable[..., N
 @_selector("--where", metavar="FILTER", text="The spans and log records that match a filter or contain a text.")
 @_selector("--service", metavar="NAME", text="A service with its spans, log records, metrics and rollups.")
 @_selector("--tenant", metavar="NAME", text="Alone: all data of a tenant. Otherwise: the tenant to delete from.")
+@click.option(
+    "--lost-collector",
+    "lost",
+    multiple=True,
+    metavar="NAME",
+    help="Stop waiting for a collector whose data directory is gone. Can be repeated.",
+)
 @click.option("--dry-run", is_flag=True, help="Only show what would be deleted.")
 @click.option("--yes", is_flag=True, help="Do not ask for a confirmation.")
 @JSON_FLAG
-def delete(api: Api, tenant: Sequence[str], dry_run: bool, yes: bool, as_json: bool, **flags: Sequence[str]) -> None:
+def delete(
+    api: Api,
+    tenant: Sequence[str],
+    *,
+    lost: Sequence[str],
+    dry_run: bool,
+    yes: bool,
+    as_json: bool,
+    **flags: Sequence[str],
+) -> None:
     """Delete traces, personal data, a service or a tenant.
 
     The command shows what it would delete, and asks first. It finds Spanhouse in the same way as `spanhouse users`. If
@@ -63,6 +79,8 @@ def delete(api: Api, tenant: Sequence[str], dry_run: bool, yes: bool, as_json: b
     api = replace(api, tenant=parse_tenant(tenant[0]) if tenant else "")
     question = "Delete this data" if body else f"Delete ALL data of the tenant {api.tenant}"
     body = body or {"tenant": api.tenant}
+    if lost:
+        body["lost_collectors"] = lost
     answer = api.follow("/api/v1/deletions/preview", body)
     click.echo(_describe(answer, api.configuration.url), err=as_json)
     if not dry_run:

@@ -4,7 +4,6 @@ import uuid
 import pytest
 from spanhouse_cli.in_process import InProcess
 from spanhouse_server.configuration.settings import Settings
-from spanhouse_server.maintenance.deletion import waiting_data
 from spanhouse_storage import LOGS, METRICS, TRACES
 from spanhouse_storage.deletion import coordination, steps
 
@@ -67,4 +66,3 @@ def tenant(shared_store, tmp_path):
 def _do_not_wait_for_other_processes(monkeypatch):
     monkeypatch.setattr(coordination, "FOLLOW_SECONDS", 0.02)
     monkeypatch.setattr(steps, "RELOAD_SECONDS", 0)
-    monkeypatch.setattr(waiting_data, "_INSERT_SECONDS", 0)

@@ -9,6 +9,7 @@ from typing import Self
 
 from pydantic import Field, field_validator, model_validator
 from spanhouse_access.audit.records import Event
+from spanhouse_access.errors import Forbidden
 from spanhouse_access.roles import Action
 from spanhouse_alerting.commits import quotes
 from spanhouse_collector import Collector
@@ -40,19 +41,29 @@ from spanhouse_server.maintenance.deletion.filters import (
 from spanhouse_server.maintenance.deletion.kept_maps import find_paths_in_copies
 from spanhouse_server.maintenance.deletion.own_traces import find_own_traces
 from spanhouse_server.maintenance.deletion.quarantine import QuarantineSearch
-from spanhouse_server.maintenance.deletion.waiting_data import find_data_directory, store_waiting_data
+from spanhouse_server.maintenance.deletion.waiting_data import (
+    find_data_directory,
+    forget_collectors,
+    require_collectors,
+    store_waiting_data,
+)
 from spanhouse_server.maintenance.maintenance import PROGRESS_MEDIA_TYPES, Maintenance, Report
 
 _TOO_LARGE = "the filter is too large; delete in several steps, each with fewer conditions and values"
 
 
 class DeletionRequest(Parameters):
-    """What to delete in the tenant of the request. Exactly one field is required."""
+    """What to delete in the tenant of the request. Exactly one of the first four fields is required."""
 
     traces: list[str] | None = Field(None, min_length=1, max_length=1000, description="Complete ids of traces.")
     where: str | None = Field(None, min_length=1, description="Filter for spans, log records and labels of metrics.")
     service: str | None = Field(None, min_length=1, description="A service, with its metrics and rollups.")
     tenant: str | None = Field(None, min_length=1, description="The tenant of the request, to delete all its data.")
+    lost_collectors: list[str] = Field(
+        default_factory=list,
+        max_length=1000,
+        description="Collectors whose data directory is gone, so that no deletion waits for them again.",
+    )
 
     @field_validator("traces")
     @classmethod
@@ -64,7 +75,8 @@ class DeletionRequest(Parameters):
 
     @model_validator(mode="after")
     def _require_one(self) -> Self:
-        if len(self.model_fields_set) != 1 or not self.model_dump(exclude_none=True):
+        selectors = self.model_fields_set - {"lost_collectors"}
+        if len(selectors) != 1 or not self.model_dump(include=selectors, exclude_none=True):
             raise ValueError("give exactly one of traces, where, service and tenant")
         return self
 
@@ -107,6 +119,8 @@ async def _run(
     was_embedded = store.is_embedded
     selection, quarantine = await _select(context, request)
     quarantine.has_all_tenants = context.access.authorization.allows(context.identity, Action.MANAGE_DATA, None)
+    if (lost := request.lost_collectors) and not quarantine.has_all_tenants:
+        raise Forbidden("only an admin of all tenants may declare a collector lost")
 
     async def search_quarantine(*, delete: bool) -> None:
         if directory:
@@ -132,7 +146,9 @@ async def _run(
                 removable, damage_notes = await find_damaged_parts(
                     store, mutations, may_remove=quarantine.has_all_tenants
                 )
-                await store_waiting_data(maintenance, collector, report)
+                await require_collectors(pool, lost)
+                store_data = partial(store_waiting_data, maintenance, collector, pool, lost, report)
+                other_collectors = await store_data()
                 await search_quarantine(delete=False)
                 try:
                     answer = await _count(mutations, quarantine)
@@ -142,6 +158,8 @@ async def _run(
                     raise
                 answer.damaged_parts = len(removable)
                 answer.notes += damage_notes
+                if names := ", ".join(state.name for state in other_collectors if state.quarantine_entries):
+                    answer.notes.append(f"Other collectors have quarantined data; repeat this on {names}.")
                 if request.where and not quarantine.texts:
                     await _refuse_everything(mutations, answer)
                 if directory and directory.promoted_engine.exists():
@@ -150,13 +168,13 @@ async def _run(
                     answer.notes.append(f"Other members have their own data; repeat this on {', '.join(others)}.")
                 if delete:
                     await _record(context, request, answer)
+                    await forget_collectors(pool, lost)
                     await search_quarantine(delete=True)
                     if quarantine.matching:  # a retry may have moved an entry to the WAL
-                        await store_waiting_data(maintenance, collector, report)
+                        await store_data()
                     await remove_files(store, pool, removable)
                     await delete_selection(store, mutations, quotes, lambda: pause(collector), report)
                     texts = [()] if request.tenant else quarantine.texts
-                    store_data = partial(store_waiting_data, maintenance, collector, report)
                     if own_traces := await find_own_traces(pool, selection.tenant, texts, store_data):
                         await delete_selection(store, own_traces, quotes, lambda: pause(collector), report)
                 refuse_promotion()
@@ -229,7 +247,7 @@ async def _refuse_everything(mutations: Mutations, answer: DeletionAnswer) -> No
 
 async def _record(context: RequestContext, request: DeletionRequest, answer: DeletionAnswer) -> None:
     """Add the size of a deletion to the audit log. A filter is left out, because it can contain the deleted data."""
-    subject = "by filter" if request.where else request.model_dump_json(exclude_none=True)
+    subject = "by filter" if request.where else request.model_dump_json(exclude_defaults=True)
     target = f"spans: {answer.spans}, log records: {answer.log_records}, series: {answer.metric_series}, {subject}"
     event = Event.of(context.identity, "delete_data", tenant=answer.tenant, target=target)
     await context.access.directory.audit.record(event, is_essential=True)

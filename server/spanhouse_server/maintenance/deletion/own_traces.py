@@ -20,7 +20,7 @@ type Texts = Sequence[Sequence[str | bytes]]
 
 
 async def find_own_traces(
-    pool: QueryPool, tenant: str, texts: Texts, store_waiting_data: Callable[[], Awaitable[None]]
+    pool: QueryPool, tenant: str, texts: Texts, store_waiting_data: Callable[[], Awaitable[object]]
 ) -> Mutations | None:
     """Return the deletion of the spans that have some texts and belong to requests of a tenant, if there are any."""
     if tenant == OWN_TENANT or not texts:
