@@ -21,7 +21,7 @@ _LAST_EPOCH = "SELECT max(epoch) AS last FROM leases WHERE name = {name:String}"
 _STATES = f"""
 SELECT holder, argMax(claim, epoch) AS answer, argMax(announced, epoch) AS entries, argMax(is_released, epoch) AS left
 FROM leases WHERE startsWith(name, '{_PREFIX}') GROUP BY holder ORDER BY holder
-"""  # noqa: S608 - a constant
+"""
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,5 +1,6 @@
 """What a deletion removes from the data of a tenant."""
 
+import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
@@ -7,6 +8,7 @@ from typing import Any
 from spanhouse_storage.tables import DELETIONS, Deletion
 
 NOTHING = "false"
+_SERVICE_LABELS = ("service", "service_name", "spanhouse_service")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -49,8 +51,15 @@ class Selection:
     @classmethod
     def of_service(cls, tenant: str, service: str) -> Selection:
         where = "service = {service:String}"
-        parameters = {"service": service}
-        return cls(tenant=tenant, spans=where, logs=where, resources=where, parameters=parameters, service=service)
+        return cls(
+            tenant=tenant,
+            spans=where,
+            logs=where,
+            resources=where,
+            alert_labels="multiSearchAny(alert_labels, {labels:Array(String)})",
+            parameters={"service": service, "labels": [f'"{name}":{json.dumps(service)}' for name in _SERVICE_LABELS]},
+            service=service,
+        )
 
     @classmethod
     def of_traces(cls, tenant: str, trace_ids: list[str]) -> Selection:

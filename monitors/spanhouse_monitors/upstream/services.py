@@ -10,6 +10,7 @@ from spanhouse_calls.sketches import ZERO_BUCKET
 from spanhouse_query.interface.services import select_requests
 from spanhouse_query.interface.tenant_data import MINUTE_TIER, Reader, TimeRange
 from spanhouse_runtime.units import MILLISECOND_NS, MINUTE_MS
+from spanhouse_storage.deletion.mutations import OF_TENANT, Mutations
 
 from spanhouse_monitors.upstream.histogram import KEY_OFFSET, Histogram
 from spanhouse_monitors.upstream.points import compile_patterns
@@ -30,6 +31,10 @@ FROM (%s)
 WHERE end IN {{minutes:Array(Int64)}}
 GROUP BY end, service
 """
+# Such a revision is neither sent nor corrected again. The second delay allows for a clock that is set back.
+_IS_SETTLED = f"""batch <= (SELECT max(batch) FROM rollups_accepted WHERE {OF_TENANT})
+    AND toInt64(toUnixTimestamp(minute)) * 1000 + {2 * _MAX_DELAY} < (
+        SELECT argMax(checked, batch) FROM rollups_sent WHERE {OF_TENANT})"""
 
 
 class ServiceSource:
@@ -72,6 +77,13 @@ class ServiceSource:
             if ERRORS in self._metrics and (failures := _round(row["failures"], seed)):
                 rollups[build_key(ERRORS, "{request}", attributes)].record(1, failures)
         return readings
+
+
+async def empty_settled_revisions(mutations: Mutations) -> None:
+    """Empty the revisions that name a deleted service. They have other services too, so those in use must stay."""
+    if mutations.selection.service:
+        condition = f"source = '{ServiceSource.name}' AND position(body, {{service:String}}) > 0 AND {_IS_SETTLED}"
+        await mutations.update("rollups_sent", "body = ''", condition, "batch, source, minute")
 
 
 async def _read(reader: Reader, sql: str, since: int, until: int, **parameters: Any) -> list[dict[str, Any]]:

@@ -49,6 +49,38 @@ def test_past_alerts_go_with_their_labels_and_firing_ones_stay(tenant, where, re
     assert "cannot read a stored record" not in caplog.text
 
 
+def test_past_alerts_go_with_their_service(tenant):
+    now = unix_milliseconds()
+    labels = {"Gone": {"service": "café"}, "GoneToo": {"service_name": "café"}, "Longer": {"service": "café-2"}}
+    labels["Team"] = {"team": "café", "peer_service": "café"}
+    alerts = [
+        Alert(labels={"alertname": name, **own}, state="resolved", active_at=1, fired_at=1, resolved_at=now - DAY_MS)
+        for name, own in labels.items()
+    ]
+    journal = Journal(tenant.store, [Alert], is_only_process=True)
+    assert anyio.run(journal.try_to_lead)
+    anyio.run(journal.commit, {tenant.name: alerts})
+
+    tenant.send("/deletions", {"service": "café"})
+
+    history = anyio.run(lambda: journal.history(tenant.name, Alert, 0, now + DAY_MS, limit=100))
+    assert {record.name for _, record in history} == {"Longer", "Team"}
+
+
+def test_histograms_for_upstream_go_with_their_service_unless_they_are_needed(tenant):
+    ledger, now = Ledger(tenant.store.queries, tenant.name), unix_milliseconds()
+    head = anyio.run(ledger.read_head)
+    head.checked = now
+    for days, body in ((3, b"cart"), (4, b"web"), (1, b"cart, may be corrected"), (5, b"cart, not sent")):
+        anyio.run(ledger.append, head, [Revision("services", now - days * DAY_MS, 0, 1, {}, body)])
+    anyio.run(ledger.accept, 3)
+
+    tenant.send("/deletions", {"service": "cart"})
+
+    bodies = [anyio.run(ledger.read_body, batch) for batch in (1, 2, 3, 4)]
+    assert bodies == [b"", b"web", b"cart, may be corrected", b"cart, not sent"]
+
+
 def test_histograms_for_upstream_go_with_their_tenant(tenant):
     ledger = Ledger(tenant.store.queries, tenant.name)
     revision = Revision("spans", unix_milliseconds(), 0, 1, {}, b"cart")

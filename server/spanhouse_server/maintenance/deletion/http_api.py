@@ -14,6 +14,7 @@ from spanhouse_access.roles import Action
 from spanhouse_alerting.commits import quotes
 from spanhouse_collector import Collector
 from spanhouse_collector.signals import SIGNALS
+from spanhouse_monitors.upstream.services import empty_settled_revisions
 from spanhouse_query.filters import ast
 from spanhouse_query.filters.condition import node_condition, read_stored_attributes
 from spanhouse_query.filters.text_search import has_all_spellings
@@ -173,6 +174,7 @@ async def _run(
                     if quarantine.matching:  # a retry may have moved an entry to the WAL
                         await store_data()
                     await remove_files(store, pool, removable)
+                    await empty_settled_revisions(mutations)
                     await delete_selection(store, mutations, quotes, lambda: pause(collector), report)
                     texts = [()] if request.tenant else quarantine.texts
                     if own_traces := await find_own_traces(pool, selection.tenant, texts, store_data):
