@@ -20,7 +20,7 @@ from spanhouse_collector.exporter.quarantine_retries import QuarantineRetries
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics, SignalMetrics
 from spanhouse_collector.quarantine import Quarantine
 from spanhouse_collector.query_activity import QueryActivity
-from spanhouse_collector.signals import OtlpSignal, ValidationResult
+from spanhouse_collector.signals import LOGS, OtlpSignal, ValidationResult
 from spanhouse_collector.write_ahead_log import LogCapacity, WriteAheadLog
 from spanhouse_collector.write_ahead_log.contents import Batch, Content
 from spanhouse_collector.write_ahead_log.search import may_contain
@@ -77,7 +77,9 @@ class Pipeline:
             is_unread=lambda: query_activity.is_unread(signal.name),
             metrics=self.metrics,
         )
-        self._window = DeduplicationWindow(state_directory)
+        # Spans and points that are stored twice count once, so their keys need not survive a power failure.
+        sync_keys = self._recent_requests_file.sync if signal is LOGS else None
+        self._window = DeduplicationWindow(state_directory, sync_keys)
         self._exporter = Exporter(
             signal, self.wal, store, quarantine, self.metrics, insert_limiter=insert_limiter, window=self._window
         )
@@ -115,6 +117,9 @@ class Pipeline:
         self._recovered_tokens = tuple(segment.token for segment in self.wal.sealed_segments)
         for key in (*recent_keys[-MAX_REQUESTS:], *log_keys):
             self._recent_requests.add(key)
+        known_keys = set(recent_keys)
+        if lost_keys := [key for key in log_keys if key not in known_keys]:
+            self._recent_requests_file.append(lost_keys)
 
     def run(self) -> asyncio.Task[None]:
         """Start the export task, which ends when the WAL is closed and empty, or after `stop_export`."""

@@ -96,6 +96,7 @@ async def test_request_in_the_log_at_a_restart_is_not_stored_again(start, data):
         await running.export(request_body("other"))
         await running.wait_for_empty_log()
         assert running.count_new_spans() == 2
+    assert request_key("default", hash_body(body)) in read_file(data.log / "traces.state")  # for the next restart
 
 
 @pytest.mark.slow

@@ -2,6 +2,7 @@
 
 import signal
 import subprocess
+import time
 
 import pytest
 from spanhouse_collector.exporter.deduplication_window import DeduplicationWindow
@@ -10,6 +11,7 @@ from spanhouse_runtime.durable_files import write_durably
 
 from tests.storage.repeated_inserts import count_spans, insert_same_segment
 from tests.support.command import SEGMENT_AGE, running_server
+from tests.support.logs import logs_request, record
 from tests.support.polling import eventually
 from tests.support.power_loss import mounted_disk
 from tests.support.spans import SERVER, request, span
@@ -77,6 +79,20 @@ def test_spans_in_log_survive_power_failure(tmp_path):
             copy = disk.cut_power()
         with running_server("up", copy / "data", SEGMENT_AGE) as server:
             wait_for_spans(server, 3 * SPANS)
+
+
+def test_retry_of_stored_log_records_is_recognized_after_power_failure(tmp_path):
+    logs = logs_request({"web": [record("paid", at=time.time_ns() | 1)]})
+    with mounted_disk(tmp_path) as disk:
+        with running_server("up", disk.path / "data", SEGMENT_AGE, cold=True) as server:
+            subprocess.run(["sync", "-f", disk.path], check=True)
+            server.export(logs)
+            eventually(lambda: server.get_json("/api/v1/logs")["logs"] and is_log_empty(server))
+            server.process.send_signal(signal.SIGSTOP)
+            copy = disk.cut_power()
+        with running_server("up", copy / "data", SEGMENT_AGE) as server:
+            server.export(logs)
+            assert len(server.get_json("/api/v1/logs")["logs"]) == 1
 
 
 def test_engine_deduplicates_segment_after_power_failure(tmp_path, embedded_stores):

@@ -14,9 +14,11 @@ import os
 import threading
 from collections import OrderedDict
 from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 
 import xxhash
+from spanhouse_runtime.durable_files import sync_directory, sync_file
 
 logger = logging.getLogger(__name__)
 
@@ -60,9 +62,9 @@ class RecentRequests:
 class RecentRequestsFile:
     """The keys of the latest requests on disk, so that repeated requests are recognized after a restart.
 
-    There are two files: the current one, and the previous one, which was full. Writes are not synced. They survive a
-    crash of the process but not of the machine, after which the write-ahead log still has some of the requests. Corrupt
-    keys do no harm, because no request matches them.
+    There are two files: the current one, and the previous one, which was full. Keys that are not synced yet can be lost
+    in a power failure, so their requests must still be in the write-ahead log. Corrupt keys do no harm, because no
+    request matches them.
     """
 
     def __init__(self, directory: Path, max_requests: int = MAX_REQUESTS) -> None:
@@ -71,6 +73,7 @@ class RecentRequestsFile:
         self._max_requests = max_requests
         self._count = 0
         self._file: int | None = None
+        self._has_new_file = True
         self._has_warned = False
         self._lock = threading.Lock()
 
@@ -87,10 +90,19 @@ class RecentRequestsFile:
             try:
                 self._write(keys)
             except OSError as error:
-                if not self._has_warned:
-                    message = "cannot write %s, a restart may store repeated requests twice: %s"
-                    logger.warning(message, self._path, error)
-                self._has_warned = True
+                self._warn(error)
+
+    def sync(self) -> None:
+        """Make the keys survive a power failure, without blocking `append`. Errors are only logged."""
+        try:
+            _sync_keys(self._path)
+            with self._lock:
+                has_new_file, self._has_new_file = self._has_new_file, False
+            if has_new_file:
+                _sync_keys(self._previous_path)
+                sync_directory(self._path.parent)
+        except OSError as error:
+            self._warn(error)
 
     def close(self) -> None:
         if self._file is not None:
@@ -101,7 +113,7 @@ class RecentRequestsFile:
         if self._count >= self._max_requests:
             self.close()
             self._path.replace(self._previous_path)
-            self._count = 0
+            self._count, self._has_new_file = 0, True
         if self._file is None:
             self._file = self._open_file()
         os.pwrite(self._file, b"".join(keys), self._count * KEY_SIZE)
@@ -109,6 +121,16 @@ class RecentRequestsFile:
 
     def _open_file(self) -> int:
         return os.open(self._path, os.O_WRONLY | os.O_CREAT, 0o600)
+
+    def _warn(self, error: OSError) -> None:
+        if not self._has_warned:
+            logger.warning("cannot write %s, a restart may store repeated requests twice: %s", self._path, error)
+        self._has_warned = True
+
+
+def _sync_keys(path: Path) -> None:
+    with suppress(FileNotFoundError), path.open("rb") as file:
+        sync_file(file.fileno())
 
 
 def _read_keys(path: Path) -> list[bytes]:

@@ -10,6 +10,7 @@ import logging
 import os
 import time
 from collections import deque
+from collections.abc import Callable
 from pathlib import Path
 
 from spanhouse_runtime.durable_files import sync_directory, sync_file
@@ -29,10 +30,11 @@ class DeduplicationWindow:
 
     A file keeps the records for the next start. The file has a line for each event: `?NAME` for the first attempt to
     insert a segment, `NAME` once it is stored, `-NAME` if it will not be stored under this name. Methods run in the
-    exporter's thread.
+    exporter's thread. before_removal: function that is called before the file of a stored segment is deleted.
     """
 
-    def __init__(self, directory: Path) -> None:
+    def __init__(self, directory: Path, before_removal: Callable[[], None] | None = None) -> None:
+        self._before_removal = before_removal
         self._path = directory / "stored"
         self._overtaking_path = directory / "ahead"
         self._stored_tokens: deque[str] = deque(maxlen=MAX_SEGMENTS)
@@ -127,6 +129,8 @@ class DeduplicationWindow:
         """
         if not self._stored_tokens or self._stored_tokens[-1] != segment.token:
             self._record(segment.token)
+        if self._before_removal:
+            self._before_removal()
         segment.path.unlink(missing_ok=True)
         try:
             sync_directory(segment.path.parent)
