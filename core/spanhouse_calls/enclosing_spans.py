@@ -5,7 +5,8 @@
       CLIENT  SELECT      db.system.name=postgresql
 
 These are two calls. If the spans arrive together, the native module gives `Repo.load` no role as a calling span.
-Otherwise it cannot know the children, so matching finds them and takes that role away.
+Otherwise it cannot know the children, so matching finds them and takes that role away. A correction does the same
+some seconds later, also if other spans lie between them.
 """
 
 import numpy as np

@@ -12,7 +12,7 @@ from spanhouse_storage.columns import Columns
 from spanhouse_calls.spans import DATABASE, NO_SPANS, NONE, CallSpans, Kind, Operation, Side, Trait
 
 _SIDE_BITS = {Side.CALLER: 1, Side.CALLEE: 2, Side.LINK: 4}
-_RETRY_BIT = 8
+_RETRY_BIT, _ENCLOSING_BIT = 8, 128
 _STORED_TRAITS = Trait.REPEATED | Trait.STREAM | Trait.CANCELLED
 
 
@@ -49,7 +49,7 @@ def _spans_in_role(columns: Columns, side: Side) -> CallSpans:
     if side is Side.CALLER:
         return spans
     # The peer of other calling spans is what they call, so it only belongs to their role as caller.
-    has_peer = receives | ~is_caller
+    has_peer = receives | ~is_caller & (span["sides"] & _ENCLOSING_BIT == 0)
     is_inbound = (spans.kind == Kind.SERVER) & (spans.workload != 0)
     return replace(
         spans,

@@ -37,8 +37,8 @@ RED_SUMS = """toInt64(sum(spans)) AS total, round(sum(requests), 6), round(sum(d
     mapFilter((k, v) -> abs(v) > 1e-6, sumMap(failed_buckets))::String"""
 NOT_EMPTY = "GROUP BY ALL HAVING total != 0 ORDER BY ALL"
 CONTENTS = {
-    "spans": f"""SELECT service, name, hex(trace_id), hex(span_id), class, entry_type, request, marks, bitTest(sides, 4)
-        FROM spans_v2 {OF_TENANT} ORDER BY ALL""",
+    "spans": f"""SELECT service, name, hex(trace_id), hex(span_id), class, entry_type, request, marks,
+        bitTest(sides, 0), bitTest(sides, 4) FROM spans_v2 {OF_TENANT} ORDER BY ALL""",
     **{
         table: f"SELECT {time}, {RED_KEY}, {RED_SUMS} FROM {table} {OF_TENANT} {NOT_EMPTY}"
         for table, time in (("red_1m", "minute"), ("red_1d", "day"))
@@ -114,7 +114,9 @@ async def test_shuffled_and_repeated_spans_give_the_rows_of_one_segment(store, t
 
 
 @pytest.mark.parametrize("order", [1, -1], ids=["by their ends", "reversed"])
-@pytest.mark.parametrize("shape", [shapes.long_request, shapes.late_step, shapes.graphql, shapes.batch, shapes.mcp])
+@pytest.mark.parametrize(
+    "shape", [shapes.long_request, shapes.late_step, shapes.graphql, shapes.batch, shapes.mcp, shapes.orm]
+)
 async def test_spans_that_arrive_one_by_one_when_they_end(store, tenants, shape, order):
     job, trace = create_job(store), Trace(time.time_ns() - SECOND)
     shape(trace, fails=True)

@@ -81,6 +81,16 @@ def script(trace, fails=False):
     trace.add("script", "SELECT", CLIENT, trace.call("web"), ms=4, error=fails, attributes={"db.system": "mysql"})
 
 
+def orm(trace, fails=False):
+    """Only the span of the driver is a call."""
+    database = {"db.system.name": "postgresql", "db.namespace": "shop", "db.operation.name": "SELECT"}
+    request = trace.add("books", "GET /books", SERVER, ms=50, error=fails, attributes=GET)
+    load = trace.add("books", "Repo.load", INTERNAL, request, at=1, ms=40, attributes=database)
+    session = trace.add("books", "session", INTERNAL, load, at=2, ms=30)
+    retry = trace.add("books", "retry", INTERNAL, session, at=3, ms=20)
+    trace.add("books", "SELECT", CLIENT, retry, at=4, ms=10, attributes=database)
+
+
 def declared(trace, fails=False):
     connection = trace.add("chat", "connection", SERVER, attributes={"spanhouse.role": "none"})
     trace.add("chat", "handle", SERVER, connection, ms=6, error=fails)
@@ -93,12 +103,12 @@ def orphan(trace, fails=False):
 
 ALL_SHAPES = (
     *(*SHAPES, graphql, inner_route, long_request, late_step, mcp, batch, poll),
-    *(job_with_messages, receipt, sibling, script, declared, orphan),
+    *(job_with_messages, receipt, sibling, script, orm, declared, orphan),
 )
 TRACES_OF_SHAPE, FAILURES_OF_SHAPE = 6, 2
 REQUESTS = {
     **dict.fromkeys(("agent", "planner", "shop", "proxy", "search", "packer", "menu", "pages", "export"), (6, 2)),
-    **dict.fromkeys(("mailer", "weather", "brave", "stock", "script", "chat", "island"), (6, 2)),
+    **dict.fromkeys(("mailer", "weather", "brave", "stock", "script", "books", "chat", "island"), (6, 2)),
     **{"leaky": (18, 4), "reused": (18, 6), "flags": (12, 2), "ledger": (18, 6), "sorter": (18, 2), "drain": (24, 2)},
 }
 """The requests and errors of the services in `all_shapes`, except those that only call them."""

@@ -46,6 +46,18 @@ WHERE $spans AND parent_span_id != span_id AND {_PARENT_IN_SERVICE} IN (
 GROUP BY tenant, trace_id, parent_span_id, service
 HAVING min(arrived) < max(arrived) AND max($is_new)
 """)
+_ID_IN_SERVICE = "cityHash64(tenant, trace_id, span_id, service)"
+_CHILDREN = Template(f"""
+SELECT DISTINCT tenant, trace_id
+FROM (SELECT tenant, trace_id, arrived, $is_new AS is_new, {_PARENT_IN_SERVICE} AS key FROM spans_v2 AS s WHERE $spans)
+    AS child
+INNER JOIN
+(
+    SELECT arrived, $is_new AS is_new, {_ID_IN_SERVICE} AS key FROM spans_v2 AS s
+    WHERE $spans AND {Seeks.CHILDREN.sql()} AND key {IN_SLICE}
+) AS parent ON child.key = parent.key
+WHERE child.arrived != parent.arrived AND (child.is_new OR parent.is_new)
+""")
 _KEY = "bitXor(cityHash64(tenant), cityHash64(trace_id, {}))".format
 # roles: the bits of `seeks` that a span fulfils for the spans of its service that have its key.
 _PARENTS = Template(f"""
@@ -88,7 +100,9 @@ class RelativeSearch(SpanSearch):
         near = f"ts >= toDateTime({since}, 'UTC') AND ts < toDateTime64({until}, 9, 'UTC')"
         seeks = {minute: bits for minute, bits in new.recent_seeks.items() if min(new.timely) <= minute < until}
         rows = await self._join(near, seeks, has_settled=new.has_settled)
-        related = _select_traces(rows, "has_relative") | await self._find_by_ids(near, seeks, new.is_new)
+        # A span that seeks its children can be in the minute before theirs.
+        wider_seeks = {minute: bits for minute, bits in new.recent_seeks.items() if since - MINUTE_S < minute < until}
+        related = _select_traces(rows, "has_relative") | await self._find_by_ids(near, wider_seeks, new.is_new)
         return related, _select_traces(rows, "lacks_parent")
 
     async def _find_far(self, new: NewSpans, orphaned: Collection[Trace], reader: ExtentReader) -> set[Trace]:
@@ -107,12 +121,14 @@ class RelativeSearch(SpanSearch):
         return _select_traces(rows, "has_relative") | await self._find_by_ids(spans, seeks, new.is_new)
 
     async def _find_by_ids(self, spans: str, seeks: Mapping[int, Seeks], is_new: str) -> set[Trace]:
-        """Return the traces with a copy, or with shared ids that are not linked yet."""
+        """Return the traces with a copy, with shared ids that are not linked yet, or with children that are sought."""
         rows = []
         if await self._select(_ANY_REPEATED_ID.substitute(spans=spans)):
             rows += await self._select(_COPIES.substitute(spans=spans, is_new=is_new))
         if seeking(seeks, Seeks.SHARED_CHILDREN):
             rows += await self._select(_SHARED_CHILDREN.substitute(spans=spans, is_new=is_new))
+        if seeking(seeks, Seeks.CHILDREN):
+            rows += await self._select(_CHILDREN.substitute(spans=spans, is_new=is_new))
         return {Trace(row["tenant"], row["trace_id"]) for row in rows}
 
     async def _join(self, spans: str, seeks: Mapping[int, Seeks], has_settled: str = "false") -> list[dict[str, Any]]:

@@ -28,6 +28,7 @@ class Seeks(IntFlag):
     SERVERS_NEARBY = 256
     TRANSPORT = 512
     SHARED_CHILDREN = 1024
+    CHILDREN = 2048
 
     def sql(self) -> str:
         """Return the condition that a span has one of these bits."""

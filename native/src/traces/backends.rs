@@ -1,12 +1,14 @@
 //! Calls of databases and models by spans that are neither CLIENT nor PRODUCER.
 //!
 //! Such a span calls its database or model, unless a span below it calls one too. An ORM's span around three statements
-//! is then three calls. Across segments, `spanhouse_calls` applies this rule to a span and its children.
+//! is then three calls. Across segments, `spanhouse_calls` applies this rule to a span and its children at once, and a
+//! correction to all its descendants.
 
 use foldhash::HashMap;
 
 use super::decoding::read_content;
-use super::entries::MAX_ANCESTORS;
+use super::entries::{Entry, MAX_ANCESTORS};
+use super::loose_ends::seeks;
 use super::parents::Parents;
 use super::peers::{Backend, find_backend};
 use super::span::{Header, Kind};
@@ -48,4 +50,22 @@ pub fn find_backend_callers<'a>(headers: &'a [Header<'a>], parents: &Parents<'a>
         }
     }
     Ok(callers)
+}
+
+/// Notes that the children of these callers, and those of the spans within them, may be in other segments.
+pub fn seek_children<'a>(
+    headers: &'a [Header<'a>],
+    callers: &BackendCallers,
+    entries: &mut [Entry],
+    parents: &Parents<'a>,
+) {
+    if callers.is_empty() {
+        return;
+    }
+    for span in headers.iter().filter(|span| !span.is_caller()) {
+        let mut lineage = std::iter::once(span).chain(parents.local_ancestors(span).take(MAX_ANCESTORS));
+        if lineage.any(|member| callers.contains_key(&member.index)) {
+            entries[span.index].seeks |= seeks::CHILDREN;
+        }
+    }
 }

@@ -25,6 +25,8 @@ pub mod sides {
     pub const STREAM: u8 = 32;
     /// The client has ended the RPC, at once or by a deadline.
     pub const CANCELLED: u8 = 64;
+    /// A correction has given the call of the span to a descendant, so its peer does not count.
+    pub const ENCLOSING: u8 = 128;
 }
 
 #[derive(Default)]

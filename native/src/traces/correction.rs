@@ -135,13 +135,16 @@ fn new_verdict<'a>(stored: Verdict, judged: &'a Span, budgets: &mut Budgets) -> 
         counting.names.request = budgets.name(&judged.header, &judged.request);
     }
     let repeats_call = judged.entry.repeats_call && stored.sides != 0;
+    // The bit keeps `sides` from becoming 0, which would change the number of call spans in `arrivals`.
+    let has_lost_call = stored.sides & !judged.call.sides & sides::CALLER != 0;
+    let roles = if has_lost_call { stored.sides & !sides::CALLER | sides::ENCLOSING } else { stored.sides };
     Verdict {
         marks: stored.marks & !marks::RELATIONS | judged.marks & marks::RELATIONS,
-        sides: if repeats_call { stored.sides | sides::REPEAT } else { stored.sides & !sides::REPEAT },
+        sides: if repeats_call { roles | sides::REPEAT } else { roles & !sides::REPEAT },
         class: judged.class,
         entry_type: judged.entry.entry_type,
         counting: counting.encode(),
-        seeks: stored.seeks | judged.entry.seeks & seeks::SHARED_CHILDREN,
+        seeks: stored.seeks | judged.entry.seeks & (seeks::SHARED_CHILDREN | seeks::CHILDREN),
         request: &judged.request,
         span_id: judged.header.span_id,
         parent_id: judged.header.parent_id,

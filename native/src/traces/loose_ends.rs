@@ -41,6 +41,8 @@ pub mod seeks {
     pub const TRANSPORT: u16 = 512;
     /// Its children that still have the id which it shared with its client as their parent (shared_ids.rs).
     pub const SHARED_CHILDREN: u16 = 1024;
+    /// Its children in its service, which may take over the call that it or an ancestor makes (backends.rs).
+    pub const CHILDREN: u16 = 2048;
 }
 
 /// Notes what spans seek by their kinds and parents. The rules that decode spans note the rest.

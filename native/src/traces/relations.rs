@@ -2,7 +2,7 @@
 
 use foldhash::HashMap;
 
-use super::backends::{BackendCallers, find_backend_callers};
+use super::backends::{BackendCallers, find_backend_callers, seek_children};
 use super::calls::classify;
 use super::entries::{Entry, find_entries};
 use super::graphql::{Operation, find_operations};
@@ -33,6 +33,7 @@ impl<'a> Relations<'a> {
         mark_repeats(headers, &mut entries, &parents)?;
         mark_loose_ends(headers, &mut entries, &parents);
         let backend_callers = find_backend_callers(headers, &parents)?;
+        seek_children(headers, &backend_callers, &mut entries, &parents);
         Ok(Self { parents, entries, inner_names, graphql_operations, backend_callers, overrides })
     }
 

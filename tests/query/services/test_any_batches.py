@@ -52,6 +52,19 @@ def test_shuffled_and_repeated_spans_give_the_answers_of_one_batch(service, tena
         assert actual[key] == expected[key], key
 
 
+def test_orm_and_driver_are_one_call_if_the_spans_between_them_arrive_apart(service, tenant):
+    shapes.orm(trace := Trace(start := time.time_ns() - 3 * MINUTE))
+    rollup = create_rollup(service)
+    send(service, tenant, trace[3:], trace[:3])
+    run_step(service, rollup)
+
+    correct(service)
+    run_step(service, rollup)
+
+    edges = reader(service, tenant, start)("service-map")["edges"]
+    assert [edge["calls"] for edge in edges if "postgresql" in str(edge)] == [1]
+
+
 def test_name_that_all_requests_have_lost_is_not_listed(service, tenant):
     shapes.graphql(trace := Trace(start := time.time_ns()), fails=True)
     get, job = reader(service, tenant, start), create_corrections(service)
