@@ -75,6 +75,9 @@ def test_only_admins_of_the_tenant_may_delete(server):
     assert post("own", "own") == 401
     pairs = (("own", "own"), ("own", "foreign"), ("foreign", "foreign"))
     assert [post(*pair, Authorization=f"Bearer {token}") for pair in pairs] == [200, 400, 403]
+    headers = {"Content-Type": "application/json", "X-Scope-OrgID": "own", "Authorization": f"Bearer {token}"}
+    body = json.dumps({"tenant": "own", "lost_collectors": ["first"]}).encode()
+    assert server.post("/api/v1/deletions", body, headers, "http")[0] == 403  # other tenants may have data there
 
 
 def test_same_command_succeeds_after_kills_on_a_stopped_server(tmp_path):
