@@ -24,7 +24,7 @@ from spanhouse_runtime.units import HOUR_MS, MINUTE_MS
 
 type View = Literal["increments", "levels"]
 
-_LOOKBACK_MS = HOUR_MS  # for the previous point of a writer
+_LOOKBACK_MS = HOUR_MS  # for the previous points of all writers. Older ones are read only for a writer that has paused
 _LONGEST_INTERVAL_MS = 15 * MINUTE_MS  # between the start of a writer and its first point
 _STALENESS_MS = 5 * MINUTE_MS
 _NEVER = 4_102_444_800_000  # the year 2100
@@ -187,27 +187,36 @@ FROM
 (
     SELECT tenant, metric, series, change.1 AS time, max(change.3) AS has_point,
         sumKahan(sumKahan(change.2)) OVER (PARTITION BY metric, series ORDER BY time) AS level
-    FROM ({self._with_previous()})
+    FROM ({self._with_previous(spans_pauses=False)})
     ARRAY JOIN [(at, value, true), (if(next_at > 0, next_at, at + {lifetime}), -value, false)] AS change
     GROUP BY tenant, metric, series, time
 )
 WHERE has_point AND time > greatest({self.after}, {self.since})"""
 
-    def _with_previous(self) -> str:
-        """Return a query in which the first point of a writer has its own values as the previous ones, at time 0."""
+    def _with_previous(self, *, spans_pauses: bool = True) -> str:
+        """Return a query in which the first point of a writer has its own values as the previous ones, at time 0.
+
+        spans_pauses: whether to find the previous point at any age. Without a paused writer, no older rows are read.
+        """
         columns = _TABLES[self.table].columns
         previous = ", ".join(f"lagInFrame({name}, 1, {name}) OVER writer AS old_{name}" for name in columns)
         has_value = "isFinite(value)" if self.table == "metric_numbers" else "NOT bitTest(flags, 0)"
+        selected = (
+            f"tenant, metric, series, {_AT} AS at, toUnixTimestamp64Milli(started) AS start, {', '.join(columns)}"
+        )
+        points = f"FROM {self.table} WHERE {self.condition} AND {has_value}"
+        horizon = self.after - _LOOKBACK_MS
+        recent_points = f"{points} AND {in_range_sql(horizon, self.until)}"
+        before_pauses = f"""
+            UNION ALL
+            SELECT {selected} {points} AND {in_range_sql(0, horizon)} AND (series, started) IN (
+                SELECT series, started {recent_points} AND started <= {_instant(str(horizon))}
+                GROUP BY series, started HAVING min({_AT}) > {self.after})
+            ORDER BY at DESC, {columns[0]} DESC LIMIT 1 BY series, start"""
         return f"""
         SELECT *, {previous}, lagInFrame(at) OVER writer AS old_at, leadInFrame(at) OVER writer AS next_at,
-            min(at) OVER (PARTITION BY series) AS earliest
-        FROM
-        (
-            SELECT DISTINCT tenant, metric, series, {_AT} AS at, toUnixTimestamp64Milli(started) AS start,
-                {", ".join(columns)}
-            FROM {self.table}
-            WHERE {self.condition} AND {in_range_sql(self.after - _LOOKBACK_MS, self.until)} AND {has_value}
-        )
+            minIf(at, at > {horizon}) OVER (PARTITION BY series) AS earliest
+        FROM (SELECT DISTINCT {selected} {recent_points} {before_pauses if spans_pauses else ""})
         WINDOW writer AS (PARTITION BY series, start ORDER BY at, {columns[0]} ROWS BETWEEN 1 PRECEDING AND 1 FOLLOWING)
     """
 

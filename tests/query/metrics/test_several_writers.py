@@ -332,3 +332,22 @@ def test_later_hours_roll_up_again_after_a_failure(service, tenant, monkeypatch)
     assert service.store.rows(f"SELECT max(last) AS top FROM metric_numbers_5m FINAL WHERE tenant = '{tenant}'") == [
         {"top": 10}
     ]
+
+
+@pytest.mark.parametrize("pause", [2 * HOUR, 15 * HOUR])
+def test_what_a_writer_counts_during_a_long_pause_is_added(service, tenant, pause):
+    first, second, resumed = FIRST * 1000, (FIRST + 20) * 1000, (FIRST + pause) * 1000
+    steady = [Export(first, first + 60_000 * n, n, n) for n in range(1, 6)]
+    paused = [Export(second, second + 60_000 * n, n, n) for n in range(1, 6)]
+    paused += [Export(second, resumed + 60_000 * n, 100 + n, 100 + n) for n in range(1, 6)]
+    metrics = [metric for export in steady + paused for metric in create_metrics(export, CUMULATIVE)]
+    feed(service, tenant, {"shop": metrics}, received_at=END * SECOND)
+
+    roll_up(service, tenant)
+
+    after_pause = {"from": (FIRST + pause - 7) * SECOND, "to": (FIRST + pause + 607) * SECOND}
+    assert query(service, tenant, "orders", "increase", **after_pause) == 200
+    with without_points(service, tenant, "hours") as client:
+        rollups = Service(service.store, client, service.folder)
+        assert query(rollups, tenant, "orders", "increase") == 220
+        assert [query(rollups, tenant, name, "count") for name in ("wait", "size")] == [220, 220]
