@@ -16,6 +16,7 @@ from collections.abc import Collection, Iterable, Mapping
 from string import Template
 from typing import Any
 
+from spanhouse_calls.spans import MODEL_PREFIX
 from spanhouse_runtime.units import MINUTE_S
 
 from spanhouse_collector.corrections.extents import ExtentReader, minutes_of
@@ -47,10 +48,15 @@ GROUP BY tenant, trace_id, parent_span_id, service
 HAVING min(arrived) < max(arrived) AND max($is_new)
 """)
 _ID_IN_SERVICE = "cityHash64(tenant, trace_id, span_id, service)"
+# Another call, such as the HTTP request to a model, takes nothing from its ancestors, and hides its children from them.
+_MAY_TAKE_CALL = f"kind NOT IN ('client', 'producer') OR peer_type = 'database' OR startsWith(peer, '{MODEL_PREFIX}')"
 _CHILDREN = Template(f"""
 SELECT DISTINCT tenant, trace_id
-FROM (SELECT tenant, trace_id, arrived, $is_new AS is_new, {_PARENT_IN_SERVICE} AS key FROM spans_v2 AS s WHERE $spans)
-    AS child
+FROM
+(
+    SELECT tenant, trace_id, arrived, $is_new AS is_new, {_PARENT_IN_SERVICE} AS key FROM spans_v2 AS s
+    WHERE $spans AND ({_MAY_TAKE_CALL})
+) AS child
 INNER JOIN
 (
     SELECT arrived, $is_new AS is_new, {_ID_IN_SERVICE} AS key FROM spans_v2 AS s
