@@ -1186,6 +1186,8 @@ export type DeletionRequest = {
     service: string | null;
     /** The tenant of the request, to delete all its data. */
     tenant: string | null;
+    /** Collectors whose data directory is gone, so that no deletion waits for them again. */
+    lost_collectors?: string[];
 };
 
 export type DependenciesResponse = {

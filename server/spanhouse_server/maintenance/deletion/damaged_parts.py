@@ -39,4 +39,8 @@ def _unchanged_tables(selection: Selection) -> set[str]:
         if not selection.service:
             kinds += [Deletion.SERIES, Deletion.NAMES] if selection.names == NOTHING else [Deletion.SERIES]
     tables = {table for kind in kinds for table in DELETIONS[kind]}
+    if selection.alert_labels == NOTHING:
+        tables.add("alert_acts")
+    if not (selection.is_everything or selection.service):
+        tables.add("rollups_sent")
     return tables if selection.addresses == NOTHING else tables - {"metric_series"}
