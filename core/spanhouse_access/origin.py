@@ -15,7 +15,6 @@ logger = logging.getLogger("spanhouse")
 
 _ADDRESS_WITH_PORT = re.compile(r"\[(.*)\](?::\d+)?|([\d.]+):\d+")
 _DEFAULT_PORT = re.compile(r":(80|443)$")
-_PROXY_HEADERS = ("forwarded", "via", "x-real-ip")
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,7 +112,7 @@ class Origin:
 
     @property
     def _is_forwarded(self) -> bool:
-        return any(name in _PROXY_HEADERS or name.startswith("x-forwarded-") for name in self.headers)
+        return any(name in ("forwarded", "x-real-ip") or name.startswith("x-forwarded-") for name in self.headers)
 
     def _names(self, host: str) -> bool:
         return _DEFAULT_PORT.sub("", host.lower()) == _DEFAULT_PORT.sub("", self.host)

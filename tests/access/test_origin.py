@@ -48,7 +48,7 @@ def test_page_of_another_origin_is_foreign(headers, is_foreign):
         ({"sec-fetch-site": "same-origin", "origin": "http://[::1]:3000"}, True),
         ({"sec-fetch-site": "same-origin", "origin": "https://behind.example.org"}, False),
         ({"origin": "https://traces.example.org"}, False),
-        ({"via": "1.1 proxy"}, False),
+        ({"via": "1.1 grafana"}, True),  # a data source, which its users may use with all its rights
     ],
 )
 def test_request_with_a_sign_of_a_proxy_is_not_local(headers, is_local):
