@@ -68,7 +68,8 @@ SELECT arrived, toUnixTimestamp64Milli(min(stored)) AS stored_at, groupUniqArray
 FROM {arrivals} WHERE tenant = {{tenant:String}} AND minute >= toDateTime({{earliest:UInt32}}, 'UTC') GROUP BY arrived
 """
 _PROGRESS_SQL = """
-SELECT max(stored_at) AS stored_until, groupUniqArrayArrayIf(minutes, stored_at > {{seen:Int64}}) AS new_minutes
+SELECT max(stored_at) AS stored_until,
+    groupUniqArrayArrayIf(minutes, stored_at > {{stored_before:Int64}}) AS new_minutes
 FROM ({segments})
 """
 _IS_STORED_BY = "arrived IN (SELECT arrived FROM ({segments}) WHERE stored_at <= {{{time}:Int64}})"
@@ -241,10 +242,11 @@ class Count(ConfiguredAnalysis):
         segments = _SEGMENTS_SQL.format(arrivals=_ARRIVALS[self.signal])
         earliest = (start - _MAX_LATENESS) // SECOND_MS
         with queries.context(now) as context:
-            reader, seen = context.reader, totals.stored_until
-            (progress,) = await reader.rows(_PROGRESS_SQL.format(segments=segments), earliest=earliest, seen=seen or 0)
+            reader, stored_before = context.reader, totals.stored_until
+            progress_sql = _PROGRESS_SQL.format(segments=segments)
+            (progress,) = await reader.rows(progress_sql, earliest=earliest, stored_before=stored_before or 0)
             first = (start - MINUTE_MS) // SECOND_MS  # a short span is stored by its start
-            late = [] if seen is None else [minute for minute in progress["new_minutes"] if minute < first]
+            late = [] if stored_before is None else [minute for minute in progress["new_minutes"] if minute < first]
             time_range = TimeRange(min([first, *late]) * SECOND_NS, until * MILLISECOND_NS)
             where: Condition | SpanFilter
             if self.signal == "logs":
@@ -261,10 +263,10 @@ class Count(ConfiguredAnalysis):
                 start=start,
                 until=until,
                 earliest=earliest,
-                seen=progress["stored_until"] if seen is None else seen,
+                stored_before=progress["stored_until"] if stored_before is None else stored_before,
                 stored_until=progress["stored_until"],
             )
-        return rows, max(seen or 0, progress["stored_until"])  # a replica may lag
+        return rows, max(stored_before or 0, progress["stored_until"])  # a replica may lag
 
     def _build_statement(self, where: str, in_minutes: str, segments: str, bind: Bindings) -> str:
         subject = _SUBJECTS[self.signal]
@@ -275,7 +277,7 @@ class Count(ConfiguredAnalysis):
             where=where,
             in_minutes=in_minutes,
             start=START_NS,
-            was_stored=_IS_STORED_BY.format(segments=segments, time="seen"),
+            was_stored=_IS_STORED_BY.format(segments=segments, time="stored_before"),
             is_stored=_IS_STORED_BY.format(segments=segments, time="stored_until"),
         )
         return _SQL.format(rows=_DUE_SQL.format(rows=rows))
