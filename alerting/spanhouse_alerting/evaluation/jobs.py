@@ -22,6 +22,9 @@ from spanhouse_alerting.evaluation.waiting import Wait
 type MatchGroups = Callable[[Sequence[str], str], Sequence[Sequence[str] | None]]
 
 
+_GROWTH = 8
+
+
 class _Selectors(SelectorReader):
     """Gives an evaluator the series that a function returns, instead of those of a source."""
 
@@ -73,12 +76,18 @@ class Job:
 
     def keep_first(self, count: int) -> None:
         """Leave all but the first instants for `resume`."""
-        first, self.later = self.instants.split(count)
+        remaining = replace(self.instants, end=(self.later or self.instants).end)
+        first, self.later = remaining.split(min(count, remaining.count))
         self.instants = first or self.instants
 
     def resume(self) -> None:
-        """Go on with the instants that `keep_first` has left."""
-        self.instants, self.later = self.later or self.instants, None
+        """Go on with the instants that `keep_first` has left.
+
+        The results after the next change are computed in vain, so this takes only some times as many as were kept.
+        """
+        count = _GROWTH * self.instants.count
+        self.instants = self.later or self.instants
+        self.keep_first(count)
         self.waits_since = self.waits_since and self.instants.start
 
     def plan(self) -> list[Read]:

@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 
 import numpy as np
 from spanhouse_query.interface.series import Matrix, Steps, WindowQuery, identity, merge_duplicates
@@ -68,20 +69,26 @@ class MemoryRecorder:
     """Keeps series in memory, where they hide the stored series of the same metric."""
 
     def __init__(self) -> None:
-        self._series: defaultdict[str, list[tuple[Matrix, Steps]]] = defaultdict(list)
+        self._series: defaultdict[str, dict[Job, tuple[Matrix, Steps]]] = defaultdict(dict)
 
     def record(self, results: Mapping[Job, RuleResult]) -> None:
+        """Add the results of jobs. A job that comes again continues its series."""
         for job, result in results.items():
-            matrix = Matrix.blank([output.labels for output in result.outputs], job.instants.count)
-            for row, output in enumerate(result.outputs):
-                steps = np.flatnonzero(output.rows >= 0)
-                matrix.values[row, steps] = result.matrix.values[output.rows[steps], steps]
-                matrix.present[row, steps] = True
-            self._series[job.rule.definition.record].append((matrix, job.steps))
+            by_job, steps = self._series[job.rule.definition.record], job.instants.offset(job.offset)
+            earlier, earlier_steps = by_job.get(job, (Matrix.empty(0), steps))
+            rows, columns = earlier.shape
+            labels = [*earlier.labels, *(output.labels for output in result.outputs)]
+            matrix = Matrix.blank(labels, columns + steps.count)
+            matrix.values[:rows, :columns], matrix.present[:rows, :columns] = earlier.values, earlier.present
+            for row, output in enumerate(result.outputs, rows):
+                present = np.flatnonzero(output.rows >= 0)
+                matrix.values[row, columns + present] = result.matrix.values[output.rows[present], present]
+                matrix.present[row, columns + present] = True
+            by_job[job] = merge_duplicates(matrix), replace(steps, start=earlier_steps.start)
 
     def __contains__(self, name: str) -> bool:
         return name in self._series
 
     def read(self, name: str, query: WindowQuery) -> Matrix:
-        matrices = [apply_to_series(matrix, steps, query) for matrix, steps in self._series[name]]
+        matrices = [apply_to_series(matrix, steps, query) for matrix, steps in self._series[name].values()]
         return merge_duplicates(Matrix.concatenate(matrices, query.steps.count))

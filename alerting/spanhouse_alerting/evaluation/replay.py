@@ -69,6 +69,10 @@ async def replay(
     ]
     tracker = AlertTracker({}, rules, options)
     await Round(queries, now, options, rules, tracker).run(jobs)
+    for job in jobs:
+        if job.later and not job.status.error:
+            problem = f"{job.status.name} reads its own results, so it is evaluated step by step"
+            raise BadExpression(f"{problem}, and time ran out before {job.later.count:,} instants; use a shorter range")
     episodes = await to_thread.run_sync(lambda: sorted(tracker.episodes(), key=lambda alert: alert.active_at))
     return Replay(tuple(alert for alert in episodes if alert.group == group.name), tuple(job.status for job in jobs))
 

@@ -90,7 +90,7 @@ class Round:
         """
         await self._run_jobs(stage, all_jobs)
         deadline = time.monotonic() + _MAX_STEPWISE_SECONDS
-        while unfinished := [job for job in stage if job.later and job.can_continue]:
+        while unfinished := [job for job in stage if job.later and self._can_continue(job)]:
             if time.monotonic() >= deadline:
                 for job in unfinished:
                     job.status = replace(job.status, waits_since=job.later.start if job.later else None)
@@ -99,9 +99,13 @@ class Round:
                 job.resume()
             await self._run_jobs(unfinished, all_jobs)
 
+    def _can_continue(self, job: Job) -> bool:
+        """Return whether a job goes on. A replay shows only its last status, so there it ends at the first error."""
+        return job.can_continue and bool(self.recorder or not job.status.error)
+
     async def _run_jobs(self, jobs: Sequence[Job], all_jobs: Sequence[Job]) -> None:
         for job in jobs:
-            if self.recorder and job.rule.reads_own_series:
+            if job.rule.reads_own_series:
                 job.keep_first(1)
         reader = self._reader = self._reader or await self._open_reader(all_jobs)
         recorded: dict[Job, RuleResult] = {}
@@ -217,7 +221,7 @@ class Round:
             check_deadline()
             try:
                 whole_result, inputs = evaluate(job)
-                if self.recorder and job.rule.reads_own_alerts:
+                if job.rule.reads_own_alerts:
                     job.keep_first(self.alerts.count_steps_to_change(job, whole_result))
                     whole_result = whole_result.first_steps(job.instants.count)
                 wait = min((*waits[job], *self._inherit_waits(job)), default=None)

@@ -3,6 +3,7 @@ from spanhouse_alerting.evaluation import round as round_module
 from spanhouse_alerting.evaluation.promql import evaluate_expression
 from spanhouse_alerting.evaluation.replay import replay
 from spanhouse_alerting.records.record import PastVersion
+from spanhouse_query.interface.promql import BadExpression
 from spanhouse_query.metrics.series import Steps
 
 from tests.alerting.evaluation.scenario import at, episode, group, series
@@ -12,6 +13,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 HIGH = {"alert": "High", "expr": "load > 5"}
 COPY = {"record": "shop:load", "expr": "load"}
 TICKS = {"record": "shop:ticks", "expr": "(sum(shop:ticks) or vector(0)) + 1"}
+HYSTERESIS = {"alert": "Hysteresis", "expr": 'load > 5 or (load > 3 and on () ALERTS{alertname="Hysteresis"})'}
 LATEST = [
     {"record": "shop:last", "expr": "max(load) or max(last_over_time(shop:last[3m]))"},
     {"alert": "Last", "expr": "shop:last > 5"},
@@ -71,8 +73,7 @@ async def test_rule_that_reads_itself_sees_each_of_its_samples(scenario, minutes
 @pytest.mark.parametrize("minutes", [range(8), (0, 7), (0, 2, 7)], ids=["steady", "catch-up", "firing before"])
 async def test_rule_sees_its_own_alerts_of_the_instant_before(scenario, minutes):
     await scenario.store(series("load", "1 9 4 4 1 4 9 4"))
-    expr = 'load > 5 or (load > 3 and on () ALERTS{alertname="Hysteresis"})'
-    scenario.groups = {"shop": group({"alert": "Hysteresis", "expr": expr})}
+    scenario.groups = {"shop": group(HYSTERESIS)}
     records = await scenario.evaluate(*minutes)
     assert scenario.episodes("Hysteresis") == [(1, 1, 4), (6, 6, None)]
     if minutes == (0, 7):
@@ -102,6 +103,31 @@ async def test_replay_waits_for_rule_that_reads_itself(scenario):
     await scenario.store(series("load", "1 9 9 9 9"))
     result = await replay(scenario.queries, group(*LATEST), at(0), at(4), at(4), scenario.options)
     assert [episode(alert) for alert in result.alerts] == [(1, 1, None)]
+
+
+async def test_replay_passes_the_series_of_a_rule_to_its_next_instant(scenario):
+    rules = group(TICKS, {"alert": "Many", "expr": "sum_over_time(shop:ticks[3m]) == 2 + 3 + 4"})
+    result = await replay(scenario.queries, rules, at(0), at(6), at(6), scenario.options)
+    assert [episode(alert) for alert in result.alerts] == [(3, 3, 4)]
+
+
+async def test_replay_passes_the_alerts_of_a_rule_to_its_next_instant(scenario):
+    await scenario.store(series("load", "1 9" + " 4" * 20 + " 1 4 9 4"))
+    result = await replay(scenario.queries, group(HYSTERESIS), at(0), at(25), at(25), scenario.options)
+    assert [episode(alert) for alert in result.alerts] == [(1, 1, 22), (24, 24, None)]
+
+
+async def test_replay_reports_an_error_at_one_instant_of_a_rule_that_reads_itself(scenario):
+    await scenario.store(series("load", "1 9 1 1", host="a"), series("load", "1 9 1 1", host="b"))
+    rule = TICKS | {"expr": f"{TICKS['expr']} or vector(1) * on () (load > 5)"}
+    result = await replay(scenario.queries, group(rule), at(0), at(3), at(3), scenario.options)
+    assert [status.health for status in result.rules] == ["error"]
+
+
+async def test_replay_refuses_a_range_that_it_cannot_finish_step_by_step(scenario, monkeypatch):
+    monkeypatch.setattr(round_module, "_MAX_STEPWISE_SECONDS", 0)
+    with pytest.raises(BadExpression, match=r"shop:ticks reads its own results.* 4 instants; use a shorter range"):
+        await replay(scenario.queries, group(TICKS), at(0), at(4), at(4), scenario.options)
 
 
 async def test_chain_of_groups_in_reverse_order_catches_up(scenario):
