@@ -5,7 +5,8 @@ has a span that ended at 12:05 or before, the run for 12:06 adds that span to it
 stored and has ended, except for what was both at the run before.
 """
 
-from collections.abc import Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Mapping, Sequence, Set
 from dataclasses import dataclass, replace
 from typing import Any, ClassVar, Literal
 
@@ -30,6 +31,7 @@ from spanhouse_query.interface.series import METRIC_NAME, label_name
 from spanhouse_query.interface.tenant_data import TenantQueries, TimeRange
 from spanhouse_runtime.config_file import Duration
 from spanhouse_runtime.units import DAY_MS, HOUR_MS, MILLISECOND_NS, MINUTE_MS, MINUTE_S, SECOND_MS, SECOND_NS
+from spanhouse_storage import QueryTimeout, QueryTooLarge
 from spanhouse_storage.semantics.span_columns import START_NS
 
 from spanhouse_alerting.analysis.base import DELAY, ConfiguredAnalysis, Result, Sample, SeriesName
@@ -206,12 +208,12 @@ class Count(ConfiguredAnalysis):
             totals = replace(totals, until=latest - MINUTE_MS, stored_until=None)
         until = max(totals.until, min(latest, totals.until + _MINUTES_PER_RUN * MINUTE_MS))
         groups = {group.key: group for group in totals.groups if group.increased_at > until - DAY_MS}
-        increases: dict[tuple[int, int], float] = {}
+        increases: defaultdict[tuple[int, int], float] = defaultdict(float)
         samples: list[Sample] = []
-        rows, stored_until = await self._read(queries, totals, until, [*groups.keys() - {_OVERFLOW_KEY}], now)
+        rows, stored_until = await self._read(queries, totals, until, groups.keys() - {_OVERFLOW_KEY}, now)
         for row in rows:
             key = int(row["key"])
-            increases[key, int(row["minute"])] = row["spans"]
+            increases[key, int(row["minute"])] += row["spans"]
             if key not in groups:
                 labels = _OVERFLOW_LABELS if key == _OVERFLOW_KEY else self._labels(row["label_values"])
                 groups[key] = GroupTotal(key=key, labels=labels, total=0.0, increased_at=until)
@@ -230,7 +232,7 @@ class Count(ConfiguredAnalysis):
         return Result(findings, samples, [totals], next_at=until + MINUTE_MS + self.delay)
 
     async def _read(
-        self, queries: TenantQueries, totals: CountTotals, until: int, known: Sequence[int], now: int
+        self, queries: TenantQueries, totals: CountTotals, until: int, known: Set[int], now: int
     ) -> tuple[list[dict[str, Any]], int | None]:
         """Return the number of new spans or records by group and minute, and the next `stored_until`.
 
@@ -253,19 +255,29 @@ class Count(ConfiguredAnalysis):
                 where = await build_log_filter(reader, time_range, q=self.q)
             else:
                 where = await build_span_filter(reader, time_range, q=self.q)
-            bind = Bindings("group")
-            rows = await reader.rows(
-                self._build_statement(where.sql, _in_minutes(first, late), segments, bind),
-                where.parameters | bind.parameters,
-                known=known,
-                free=max(0, self.max_groups - len(known)),
-                max_duration=(self.max_duration or 0) * MILLISECOND_NS,
-                start=start,
-                until=until,
-                earliest=earliest,
-                stored_before=progress["stored_until"] if stored_before is None else stored_before,
-                stored_until=progress["stored_until"],
-            )
+        parameters = where.parameters | {
+            "max_duration": (self.max_duration or 0) * MILLISECOND_NS,
+            "start": start,
+            "until": until,
+            "earliest": earliest,
+            "stored_before": progress["stored_until"] if stored_before is None else stored_before,
+            "stored_until": progress["stored_until"],
+        }
+
+        async def count(minutes: Sequence[int], known: Set[int]) -> list[dict[str, Any]]:
+            bind, free = Bindings("group"), max(0, self.max_groups - len(known))
+            sql = self._build_statement(where.sql, _in_minutes(minutes), segments, bind)
+            with queries.context(now) as context:
+                return await context.reader.rows(sql, parameters | bind.parameters, known=list(known), free=free)
+
+        minutes = [*late, *range(first, until // SECOND_MS, MINUTE_S)]
+        try:
+            rows = await count(minutes, known)
+        except QueryTooLarge, QueryTimeout:  # after a backlog. The copies of a span are in the same minute
+            rows = []
+            for minute in minutes:
+                rows += await count([minute], known)
+                known |= {int(row["key"]) for row in rows} - {_OVERFLOW_KEY}
         return rows, max(stored_before or 0, progress["stored_until"])  # a replica may lag
 
     def _build_statement(self, where: str, in_minutes: str, segments: str, bind: Bindings) -> str:
@@ -290,10 +302,10 @@ class Count(ConfiguredAnalysis):
         return {**labels, METRIC_NAME: f"{self.name.removesuffix('_total')}_total"}, at, value
 
 
-def _in_minutes(first: int, earlier: Sequence[int]) -> str:
-    """Return the condition for the rows from a time on, and those of some earlier minutes. Both are unix seconds."""
-    ranges = (f"ts >= toDateTime({at:d}, 'UTC') AND ts < toDateTime({at + MINUTE_S:d}, 'UTC')" for at in earlier)
-    return " OR ".join([f"ts >= toDateTime({first:d}, 'UTC')", *ranges])
+def _in_minutes(minutes: Sequence[int]) -> str:
+    """Return the condition for the rows of some minutes, which are unix seconds."""
+    ranges = (f"ts >= toDateTime({at:d}, 'UTC') AND ts < toDateTime({at + MINUTE_S:d}, 'UTC')" for at in minutes)
+    return " OR ".join(ranges)
 
 
 def _parse_groups(texts: Sequence[str], subject: Subject) -> Mapping[str, ast.Field | ast.Attribute]:

@@ -16,7 +16,7 @@ from spanhouse_alerting.analysis.custom import installed_analyses
 from spanhouse_query import QueryConfig
 from spanhouse_query.metrics.series import Matrix, Steps
 from spanhouse_runtime.units import DAY_MS, HOUR_MS, MINUTE_MS
-from spanhouse_storage import Retention
+from spanhouse_storage import QueryLimits, Retention
 
 from tests.alerting.analysis.tenant import END, NOW
 from tests.support.logs import INFO, WARN, logs_request, record, store_logs
@@ -203,6 +203,26 @@ async def test_late_span_counts_once_in_the_next_minute(tenant):
 
     totals = [await tenant.values("declined_total", END + n * MINUTE_MS, "payment_provider") for n in range(4)]
     assert totals == [{"visa": 1, "amex": 0}, {"visa": 2, "amex": 1}, {"visa": 3, "amex": 1}, {"visa": 3, "amex": 1}]
+
+
+@pytest.mark.slow
+async def test_backlog_that_exceeds_the_memory_of_a_query_is_counted(tenant):
+    count = Count(name="all", q="duration >= 0ms", group_by=["operation"], max_groups=2)
+    await tenant.analyse(analyses=[count])
+    tenant.add_spans({"shop": [span(name=f"job {n % 3}", start=(END + n * MINUTE_MS) * MILLISECOND) for n in range(9)]})
+    store = tenant.queries.store
+    await store.queries.execute(
+        """INSERT INTO spans_v2 SELECT spans_v2.* REPLACE (reinterpretAsFixedString(bitNot(number)) AS span_id)
+        FROM spans_v2, numbers(99999) AS copies WHERE tenant = {tenant:String}""",
+        {"tenant": tenant.queries.tenant},
+    )
+    tenant.queries = replace(tenant.queries, pool=store.open_pool(1, QueryLimits(memory=60 << 20, seconds=300)))
+
+    await tenant.analyse(NOW + 9 * MINUTE_MS, analyses=[count], max_seconds=600)
+
+    assert tenant.summaries("failure") == []
+    totals = await tenant.values("all_total", END + 9 * MINUTE_MS, "operation")
+    assert totals == {"job 0": 300_000, "job 1": 300_000, None: 300_000}
 
 
 @pytest.mark.slow
