@@ -30,18 +30,19 @@ _ID = "reinterpretAsUInt64(span_id)"
 # Grouping by the id alone is much faster, and usually leaves nothing.
 _REPEATED_IDS = f"SELECT {_ID} AS id FROM spans_v2 AS s WHERE $spans AND id {IN_SLICE} GROUP BY id HAVING count() > 1"
 _ANY_REPEATED_ID = Template(f"{_REPEATED_IDS} LIMIT 1")
-# In Zipkin, a client can also have the id of its server.
+# In Zipkin, a client can also have the id of its server, and a part that of its span.
 _COPIES = Template(f"""
 SELECT DISTINCT tenant, trace_id FROM spans_v2 AS s WHERE $spans AND {_ID} IN ({_REPEATED_IDS})
 GROUP BY tenant, trace_id, span_id
 HAVING min(arrived) < max(arrived) AND max($is_new) AND (count() > uniqExact(service, kind, duration)
-    OR max(kind IN ('client', 'producer')) AND max(kind IN ('server', 'consumer')))
+    OR max(kind IN ('client', 'producer')) AND max(kind IN ('server', 'consumer'))
+    OR max(kind = 'internal' AND (parent_span_id = span_id OR duration = 0)))
 """)
 _PARENT_IN_SERVICE = "cityHash64(tenant, trace_id, parent_span_id, service)"
-# Beside a server with a derived id, these are its children, and further servers that may take some of them.
+# Beside a server with a derived id, these are its children and parts, and further servers that may take some of them.
 _SHARED_CHILDREN = Template(f"""
 SELECT DISTINCT tenant, trace_id FROM spans_v2 AS s
-WHERE $spans AND parent_span_id != span_id AND {_PARENT_IN_SERVICE} IN (
+WHERE $spans AND {_PARENT_IN_SERVICE} IN (
     SELECT {_PARENT_IN_SERVICE} AS key FROM spans_v2 AS s
     WHERE $spans AND {Seeks.SHARED_CHILDREN.sql()} AND key {IN_SLICE})
 GROUP BY tenant, trace_id, parent_span_id, service

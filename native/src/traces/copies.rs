@@ -11,7 +11,7 @@ use foldhash::{HashMap, HashSet};
 
 use super::decoding::read_content;
 use super::shared_ids::link_shared_ids;
-use super::span::{Content, Header, Kind};
+use super::span::{Content, Header};
 use crate::attributes::{Attributes, stored};
 use crate::error::Result;
 
@@ -68,9 +68,8 @@ pub fn find_copies(
         let content = read_content(span.message, Attributes::default())?;
         let details = list_details(&content);
         let rank = (must_stay(position), content.outcome(span.kind).has_failed, details.len(), span.name);
-        let is_part = span.kind <= Kind::Internal && (span.parent_id == span.span_id || span.duration() == 0);
         let ids = (span.tenant(), span.trace_id, span.span_id, span.parent_id);
-        let part = is_part.then_some((span.name, content.status as u8, details));
+        let part = span.may_be_part().then_some((span.name, content.status as u8, details));
         let key = (ids, span.service(), span.kind, span.start, span.duration(), part);
         groups.entry(key).or_default().push((rank, std::cmp::Reverse(position)));
     }

@@ -44,7 +44,7 @@ pub struct Entry {
     pub entry_type: EntryType,
     /// Bits for the column `marks`.
     pub marks: u8,
-    /// Whether a SERVER span within this request has the status error.
+    /// Whether a part of the span, or a SERVER span within its request, has the status error.
     pub has_nested_error_status: bool,
     /// Whether another span counts for the call that this one answers.
     pub repeats_call: bool,

@@ -19,6 +19,7 @@ mod nested_servers;
 mod outcome;
 mod overrides;
 mod parents;
+mod parts;
 mod peers;
 mod queue_names;
 mod rare_columns;

@@ -10,6 +10,7 @@ use super::loose_ends::{mark_loose_ends, seeks_by_content};
 use super::nested_servers::{InnerNames, nest_servers};
 use super::overrides::Overrides;
 use super::parents::Parents;
+use super::parts::mark_failed_parts;
 use super::repeats::mark_repeats;
 use super::requests::{classify_request, request_name};
 use super::span::{Content, Header, Span};
@@ -28,6 +29,7 @@ impl<'a> Relations<'a> {
     pub fn find(headers: &'a [Header<'a>], overrides: &'a Overrides) -> Result<Self> {
         let parents = Parents::new(headers);
         let mut entries = find_entries(headers, &parents);
+        mark_failed_parts(headers, &mut entries, &parents)?;
         let inner_names = nest_servers(headers, &mut entries, &parents)?;
         let graphql_operations = find_operations(headers, &mut entries, &parents)?;
         mark_repeats(headers, &mut entries, &parents)?;

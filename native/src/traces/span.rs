@@ -147,6 +147,11 @@ impl<'a> Header<'a> {
         matches!(self.kind, Kind::Server | Kind::Consumer)
     }
 
+    /// Returns whether the span has the form in which the receiver of Zipkin stores a part of a span (parts.rs).
+    pub fn may_be_part(&self) -> bool {
+        self.kind <= Kind::Internal && (self.parent_id == self.span_id || self.duration() == 0)
+    }
+
     pub fn has_local_parent(&self) -> bool {
         self.flags & PARENT_FLAGS == LOCAL_PARENT
     }

@@ -10,6 +10,7 @@ from spanhouse_collector.signals import Repairs
 from spanhouse_collector.transports.zipkin_json import request_from_zipkin
 from spanhouse_collector.transports.zipkin_records import RecentSpans
 
+from tests.query.edge_rollup import correct
 from tests.query.service import fresh_tenant
 from tests.support.clock import NOW
 
@@ -128,6 +129,23 @@ def test_analysis_does_not_depend_on_the_requests(service, tenants, order):
     expected = service.get(f"{PATH}/analysis", tenant=tenants["together"]) | {"meta": None}
 
     assert service.get(f"{PATH}/analysis", tenant=tenants[order]) | {"meta": None} == expected
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("position", range(4))
+@pytest.mark.parametrize("failed", [ROOT, CLIENT, SERVER], ids=["root", "client", "server"])
+def test_error_tag_in_a_request_of_its_own_fails_its_span(service, failed, position):
+    part = record(failed["id"], failed["parentId"], failed["localEndpoint"]["serviceName"], None, tags={"error": "x"})
+    requests = [[SERVER], [ROOT], [CLIENT]]
+    requests.insert(position, [part])
+    tenant = send(service, requests)
+
+    correct(service)
+
+    services = service.get("/api/v1/services", tenant=tenant)["services"]
+    assert {row["service"]: row["errors"] for row in services} == {"edge": failed is ROOT, "billing": failed is SERVER}
+    edges = service.get("/api/v1/service-map", tenant=tenant)["edges"]
+    assert {row["server"]: row["errors"] for row in edges} == {"edge": failed is ROOT, "billing": failed is not ROOT}
 
 
 @pytest.mark.slow
