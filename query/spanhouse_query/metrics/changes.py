@@ -23,8 +23,10 @@ _MIN_FACTOR = 2
 _MIN_FACTOR_OF_COUNT = 4
 _MAX_SERIES_OF_METRIC = 2000
 _MAX_SERIES = 10_000
-# SDKs export once a minute, so the point before a period can be this old.
-_LOOKBACK_MS = 65_000
+_EXPORT_INTERVAL_MS = 60_000  # the default of SDKs
+_LOOKBACK_MS = _EXPORT_INTERVAL_MS + 5000  # the point before a period can be this old
+# Some SDKs date an observed counter, such as the CPU time, from their first export. It began up to an interval earlier.
+_MAX_COLLECTION_MS = 1000
 _POINTS = {
     "gauge": ("metric_numbers", "value"),
     "sum": ("metric_numbers", "value"),
@@ -49,10 +51,11 @@ SELECT series, period, sum(total) / sum(points) AS mean, min(lowest) AS low, max
     2 * sum(steps) >= sum(points) AS is_steady
 FROM
 (
-    SELECT series, period, began, began < min(at) AS has_start, has_start AND began >= first AS is_new,
+    SELECT series, period, began, min(at) - began >= {_MAX_COLLECTION_MS} AS has_start,
+        began < min(at) AND began - if(has_start, 0, {_EXPORT_INTERVAL_MS}) >= first AS is_new,
         countIf(at >= first) AS points, sumIf(number, at >= first) AS total,
         minIf(number, at >= first) AS lowest, maxIf(number, at >= first) AS highest,
-        is_new OR (has_start AND began >= first - {_LOOKBACK_MS} AND min(at) >= first) AS counts_from_zero,
+        has_start AND began >= first - {_LOOKBACK_MS} AND min(at) >= first AS counts_from_zero,
         argMax(number, at) - if(counts_from_zero, 0, greatest(min(number), maxIf(number, at < first))) AS increase,
         if(increase > 0, greatest(1, uniqExactIf(number, at >= first) - 1), 0) AS steps,
         max(at) - if(counts_from_zero, began, greatest(min(at), maxIf(at, at < first))) AS milliseconds

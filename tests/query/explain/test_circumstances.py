@@ -77,6 +77,17 @@ def test_restarts_are_counted_by_the_oldest_counter(service, tenant, compare, re
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("first_export", "restarts"), [(30, False), (90, True)])
+def test_counter_that_is_dated_from_its_first_export_began_earlier(service, tenant, compare, first_export, restarts):
+    at = WINDOW + first_export * SECOND
+    usual = [number(total(time, 0.01, 0.01), at=time, started=STARTED) for time in TIMES if time < WINDOW]
+    first = number(0.5, at=at, started=at - SECOND // 100)
+    feed(service, tenant, {"web": [counter("process.cpu.time", *usual, first, unit="s")]})
+
+    assert reasons(compare(slower)) == ["Processes of web started or restarted at least once."] * restarts
+
+
+@pytest.mark.slow
 def test_record_without_a_trace_is_quoted_with_the_error_in_its_attributes(service, tenant, compare):
     attributes = {"error": "write /data/7.tmp: no space left on device"}
     records = [record("still alive", at=at, severity=INFO) for at in TIMES]
