@@ -120,6 +120,13 @@ def test_sign_in_under_another_name_moves_to_the_public_url(site, browser):
     assert browser.get(moved).headers["location"].startswith(site.issuer)
 
 
+def test_longest_filter_passes_the_proxy(browser):
+    browser.get(callback_url(browser, begin(browser), sub="17"))
+    query = 'operation = "'.ljust(8191, "ü") + '"'
+
+    assert browser.get("/api/v1/traces", params={"q": query}, headers={"X-Scope-OrgID": "shop"}).status_code == 200
+
+
 def test_requests_of_grafanas_data_sources_need_only_a_token(site, browser):
     site.server.export(request({"till": [span()]}), tenant="shop")
     token = manage(site.server, example("tokens add grafana", {}).split("#")[0].replace("spanhouse", ""))
