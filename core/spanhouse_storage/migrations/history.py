@@ -32,7 +32,7 @@ def read_version(store: Store) -> int:
     if versions["begun"] > SCHEMA_VERSION:
         raise SchemaError(
             f"the database schema has version {versions['begun']}, but this Spanhouse supports versions up to "
-            f"{SCHEMA_VERSION}: use a newer Spanhouse, or another database or data directory"
+            f"{SCHEMA_VERSION}: use a newer Spanhouse, or restore a backup from before the upgrade"
         )
     return int(versions["complete"])
 
