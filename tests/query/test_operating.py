@@ -2,6 +2,7 @@ from __future__ import annotations
 
 import json
 import time
+from importlib.metadata import version
 
 import pytest
 from opentelemetry import trace
@@ -79,7 +80,7 @@ def test_status_has_contents_of_store_and_collector(observed_service):
 
     assert (empty["store"]["spans"], empty["store"]["newest_span"]) == (0, None)
     assert (full["store"]["spans"], full["store"]["traces"]) == (3, 1)
-    assert full["store"]["schema_version"] == SCHEMA_VERSION
+    assert (full["version"], full["store"]["schema_version"]) == (version("spanhouse"), SCHEMA_VERSION)
     assert full["store"]["newest_span"] == str(spans["web"][0].start_time_unix_nano)
     assert full["store"]["bytes_on_disk"] > 0
     assert full["ingest"] == INGEST

@@ -103,6 +103,13 @@ def _report_privacy(files: Sequence[str]) -> int:
     return 0
 
 
+def _print_version(_command: Sequence[str]) -> int:
+    from importlib.metadata import version
+
+    print(f"spanhouse-run {version('spanhouse-instrumentation')}")
+    return 0
+
+
 # Options that replace running a program. Each function gets the remaining arguments, and returns an exit code.
 _ACTIONS: Mapping[str, tuple[Callable[[Sequence[str]], int], str]] = {
     "--check": (_check, "print what is instrumented, what is not and why, and whether the endpoints work"),
@@ -115,6 +122,7 @@ _ACTIONS: Mapping[str, tuple[Callable[[Sequence[str]], int], str]] = {
         "let this Python instrument programs without this command, if SPANHOUSE_OTEL_ENABLED=true",
     ),
     "--remove-pth": (_remove_pth, "undo --install-pth"),
+    "--version": (_print_version, "print the version"),
 }
 
 

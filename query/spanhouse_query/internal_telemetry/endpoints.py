@@ -3,6 +3,7 @@
 from collections.abc import Callable
 from dataclasses import asdict, dataclass
 from functools import partial
+from importlib.metadata import version
 from typing import Any, Literal
 
 from anyio import to_thread
@@ -149,8 +150,8 @@ class Receiving(BaseModel):
 class Status(BaseModel):
     """Status of the collector, the store and alerting."""
 
+    version: str = Field(description="The version of Spanhouse that answers.")
     receiving: Receiving
-
     ingest: dict[str, Any] | None = Field(
         description="What the collector in this process accepted, rejected and stored; null if there is none. Clients "
         "that may not read `_spanhouse` get the counts of their own tenant, and null for totals."
@@ -187,6 +188,7 @@ async def status(process: Process, context: RequestContext, parameters: NoParame
     if since := context.reader.store.history_since:
         store["history_since"] = str(since * 10**9)
     return Status(
+        version=version("spanhouse"),
         receiving=Receiving(
             otlp_http=context.settings.otlp_http,
             otlp_grpc=context.settings.otlp_grpc,

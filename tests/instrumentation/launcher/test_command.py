@@ -1,5 +1,6 @@
 import re
 import venv
+from importlib.metadata import version
 
 import pytest
 
@@ -59,6 +60,11 @@ def test_help_has_examples_for_all_kinds_of_programs(tmp_path):
     assert process.returncode == 0
     for part in ("python app.py", "gunicorn", "uvicorn", "celery", "-m shop", "--check", "--install-pth"):
         assert part in process.stdout
+
+
+@pytest.mark.slow
+def test_version_is_printed(tmp_path):
+    assert run(["--version"], tmp_path, NO_EXPORTERS).stdout == f"spanhouse-run {version('spanhouse')}\n"
 
 
 @pytest.mark.slow

@@ -4858,6 +4858,8 @@ export type StatementsAnswer = {
 };
 
 export type Status = {
+    /** The version of Spanhouse that answers. */
+    version: string;
     receiving: Receiving;
     /** What the collector in this process accepted, rejected and stored; null if there is none. Clients that may not read `_spanhouse` get the counts of their own tenant, and null for totals. */
     ingest: {

@@ -16,7 +16,7 @@ export function StatusPage() {
   const query = useQuery<Status>("/api/v1/status", {}, { refetchOnUpdate: true });
   return (
     <QueryContent query={query} placeholder={<StatusPlaceholder />}>
-      {({ ingest, receiving, store }) => (
+      {({ ingest, receiving, store, version }) => (
         <div class="stack">
           {store.damaged_parts && <DamagedParts parts={store.damaged_parts} />}
           {store.warnings?.map((warning) => (
@@ -46,7 +46,7 @@ export function StatusPage() {
               {store.data && <DiskUsage data={store.data} />}
               <Largest />
               <Card title="Storage">
-                <Storage store={store} />
+                <Storage {...{ store, version }} />
               </Card>
             </div>
           </div>
@@ -73,7 +73,7 @@ function Receiving({ ingest, receiving }: { ingest: NonNullable<Status["ingest"]
     <>
       <dl>
         <Fact name="State">{ingest.state}</Fact>
-        <Fact name="OTLP/HTTP">{receiving.otlp_http}</Fact>
+        <Fact name="OTLP/HTTP">{receiving.public_otlp_url || receiving.otlp_http}</Fact>
         <Fact name="OTLP/gRPC">{receiving.otlp_grpc}</Fact>
         <Fact name="Spans accepted">{formatCounts(ingest.spans.accepted)}</Fact>
         {ingest.spans.stored !== null && <Fact name="Spans stored">{formatCount(ingest.spans.stored)}</Fact>}
@@ -104,7 +104,7 @@ function Receiving({ ingest, receiving }: { ingest: NonNullable<Status["ingest"]
   );
 }
 
-function Storage({ store }: { store: Status["store"] }) {
+function Storage({ store, version }: Pick<Status, "store" | "version">) {
   return (
     <dl>
       {store.spans === null ? (
@@ -117,6 +117,7 @@ function Storage({ store }: { store: Status["store"] }) {
       {store.deleted_before && (
         <Fact name="Deleted by the limit">spans and logs before {formatTime(store.deleted_before)}</Fact>
       )}
+      <Fact name="Spanhouse">{version}</Fact>
       <Fact name="ClickHouse">{store.engine}</Fact>
       {store.replicas?.map((server) => (
         <Fact key={`${server.shard}/${server.replica}`} name={`Shard ${server.shard}, ${server.replica}`}>
