@@ -105,18 +105,20 @@ _SERVER_PASSWORD = re.compile(
     r'(?!\d+[/?,;][^\s"@]{0,256}=[^=@])(?P<value>[^\s"@]{1,256}(?:@[\w/+.~%!$*-]{0,64}){0,8})(?=@)'
 )
 _DSN_PASSWORD = re.compile(r'(?<![\w.-])[\w.-]{1,64}:(?P<value>[^\s:"]{1,256})(?=@(?:tcp|unix)\()')
-_CURL = r"\bcurl (?:[^\n|;&]{0,512}? )?(?:-[fiksvLS]{0,4}[uU][ =]?|--(?:proxy-)?user[ =])"
+_MAX_COMMAND_LENGTH = 512  # before the option with a password
+_CURL = re.compile(r"\bcurl ")
+_COMMAND_END = re.compile(r"[\n|;&]")
+_CURL_OPTION = r" (?:-[fiksvLS]{0,4}[uU][ =]?|--(?:proxy-)?user[ =])"
 _USER = r"""[^\s:'"\\]{0,256}:"""
 # The names of a database and its tables can come first. Only the option for a user or a host tells them from prose.
-_MYSQL = r"\bmysql(?:dump)? (?:(?:\w[\w-]{0,63} ){1,4}(?=(?:-[^\n|;&]{0,512}? )?--?[uh]))?(?:-[^\n|;&]{0,512}? )?-p"
+_MYSQL = r"\bmysql(?:dump)? (?:(?:\w[\w-]{0,63} ){1,4}(?=(?:-[^\n|;&]{0,512}? )?--?[uh]))?(?:-[^\n|;&]{0,512}? )??-p"
 _QUOTE = r"""(?P<quote>\\?['"])(?![\s,}\]])"""  # not the end of a string around the command
-_COMMAND_PASSWORDS = [
-    re.compile(
-        start + r"(?!\$[A-Z_{(]|\d+:\d)"
-        r"""(?P<value>(?(quote)(?:(?!(?P=quote)).){1,256}(?=(?P=quote))|(?!))|[^\s'"\\]{1,256})"""
-    )
-    for start in (f"{_CURL}{_QUOTE}{_USER}", f"{_CURL}{_USER}(?:{_QUOTE})?", f"{_MYSQL}(?:{_QUOTE})?")
-]
+_ARGUMENT = (
+    r"(?!\$[A-Z_{(]|\d+:\d)"
+    r"""(?P<value>(?(quote)(?:(?!(?P=quote)).){1,256}(?=(?P=quote))|(?!))|[^\s'"\\]{1,256})"""
+)
+_CURL_PASSWORDS = [re.compile(_CURL_OPTION + start + _ARGUMENT) for start in (_QUOTE + _USER, f"{_USER}(?:{_QUOTE})?")]
+_MYSQL_PASSWORD = re.compile(f"{_MYSQL}(?:{_QUOTE})?{_ARGUMENT}")
 # As Kubernetes lists the variables of a container, and HAR the headers of a request.
 _NAME_AND_VALUE = re.compile(
     r"""(?P<quote>["'])(?:name|key)(?P=quote): ?(?P=quote)(?P<name>[\w.-]{1,128})(?P=quote),\s{0,64}"""
@@ -215,9 +217,11 @@ def _mask_text(text: str, is_exempt: Exemption) -> str:
         text = _SERVER_PASSWORD.sub(_mask_password, text)
         text = _URL_PASSWORD.sub(lambda match: match[0] if _is_path(match["value"]) else _mask_password(match), text)
         text = _DSN_PASSWORD.sub(_mask_password, text)
-    if "curl " in text or "mysql" in text:
-        for pattern in _COMMAND_PASSWORDS:
-            text = pattern.sub(_mask_password, text)
+    if "curl " in text:
+        for pattern in _CURL_PASSWORDS:
+            text = pattern.sub(lambda match: _mask_password(match) if _is_in_curl(match) else match[0], text)
+    if "mysql" in text:
+        text = _MYSQL_PASSWORD.sub(_mask_password, text)
     return _mask_pairs(_mask_after_names(text), is_exempt)
 
 
@@ -236,6 +240,11 @@ def _is_bearer_token(value: str) -> bool:
 
 def _is_path(value: str) -> bool:
     return "/" in value and value.islower() and not _is_random(value)
+
+
+def _is_in_curl(option: re.Match[str]) -> bool:
+    before = option.string[max(0, option.start() - _MAX_COMMAND_LENGTH) : option.start() + 1]
+    return bool(_CURL.search(_COMMAND_END.split(before)[-1]))
 
 
 def _mask_password(match: re.Match[str]) -> str:

@@ -86,6 +86,7 @@ _CARD = re.compile(
     r"(?<!\w)[2-6](?:\d{12,18}|\d{3}([ -])\d{4}\1\d{4}\1\d{4}(?:\1\d{3})?|\d{3}([ -])\d{6}\2\d{4,5})(?!\w)", re.ASCII
 )
 _CARD_CONTEXT = 32
+_JSON_OPENING = re.compile(r'[\[{]\s*"')
 _JSON_START = re.compile(r'[\s\[{]*[\[{]\s*"')
 _BETWEEN_QUOTES = re.compile(r'(?:[^"\\]+|\\.)+', re.DOTALL)
 _STRING_OR_BARE_CARD = re.compile(r'("(?:[^"\\]+|\\.)*"?)|(?<=[:,\[\s])-?\[card\](?:\.\d+)?(?=[,\]}\s])', re.DOTALL)
@@ -109,11 +110,17 @@ def scrub_text(text: str) -> str:
 
 
 def change_strings(text: str, change: Callable[[str], str], depth: int = 0) -> str:
-    """Apply a function to a text, or to each of its strings if it is JSON with escapes."""
-    if "\\" in text and depth < _MAX_JSON_DEPTH and _JSON_START.match(text):
-        result = _BETWEEN_QUOTES.sub(lambda match: _change_json_string(match[0], change, depth), text)
-    else:
-        result = change(text)
+    """Apply a function to a text, or to each of its strings if it is JSON with escapes.
+
+    A line such as `INFO called {"url":"…"}` gets both, so the function must leave its own result unchanged.
+    """
+    opening = _JSON_OPENING.search(text) if "\\" in text and depth < _MAX_JSON_DEPTH else None
+    result = text
+    if opening:
+        prefix, document = text[: opening.start()], text[opening.start() :]
+        result = prefix + _BETWEEN_QUOTES.sub(lambda match: _change_json_string(match[0], change, depth), document)
+    if not (opening and _JSON_START.match(text)):
+        result = change(result)
     if result != text and _JSON_START.match(text):  # in place of a number, [card] needs quotes
         return _STRING_OR_BARE_CARD.sub(lambda match: match[1] or '"[card]"', result)
     return result

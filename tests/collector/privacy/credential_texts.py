@@ -20,6 +20,7 @@ WITH_CREDENTIAL = [
     *["curl -s -u al:§ https://a.example", "curl --user 'al:§'", "mysql -uroot -p§ shop", "mysqldump -p§"],
     *["mysql shop -uroot -p§", "mysqldump shop orders -p§ -h db", "curl -ual:§", "curl -su al:§", "curl -u al:'§'"],
     *['{"env":[{"name":"DB_PASSWORD","value":"§"}]}', "[{'key': 'X-Api-Key', 'value': '§'}]"],
+    *[r'INFO called {"url":"/a?b=1\u0026key=§"}', "curl -U al:xxx -u al:§", "curl -u al:§ -U al:xxx"],
     r'{"log":"{\"name\":\"DB_PASSWORD\",\"value\":\"§\"}\n"}',
 ]
 HARMLESS = [

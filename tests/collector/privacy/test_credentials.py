@@ -4,6 +4,7 @@ import json
 
 import pytest
 from spanhouse_collector.privacy.alerts import censor_alert
+from spanhouse_collector.privacy.credentials import mask_credentials
 from spanhouse_collector.privacy.policy import PrivacyPolicy
 from spanhouse_collector.privacy.suffix_key import SuffixKey
 from spanhouse_collector.signals import METRICS, TRACES
@@ -50,6 +51,18 @@ def rewrite_everywhere(mask, text):
     values = decode_attributes(span.attributes)
     texts = [span.name, values["note"], values["list"][0], values["map"]["note"], values["bytes"].decode()]
     return {*texts, rewrite_body(mask, text)}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "join",
+    [lambda first, second: json.dumps({"a": first, "b": second}), "{}\n{}".format],
+    ids=["members", "lines"],
+)
+def test_credential_is_masked_beside_any_other(join):
+    texts = [template.replace("§", SECRET) for template in WITH_CREDENTIAL]
+    results = (mask_credentials(join(first, second)) for first in texts for second in texts)
+    assert [result for result in results if SECRET in result] == []
 
 
 @pytest.mark.parametrize("template", WITH_CREDENTIAL)
