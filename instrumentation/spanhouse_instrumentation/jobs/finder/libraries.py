@@ -36,7 +36,8 @@ ACTIVITIES = "temporalio.worker._activity"
 """Packages and modules whose calls are no jobs, and the one module within them whose calls are."""
 
 WEB_SERVERS = {"daphne", "flask", "granian", "gunicorn", "hypercorn", "uvicorn", "waitress", "werkzeug"}
-"""Whatever these call outside a span is a hook, the start of an application, or an excluded request."""
+WEB_SERVERS |= {"trio_websocket", "websockets"}
+"""Whatever these call outside a span is a hook, the start of an application, an excluded request or a connection."""
 
 _TRACED_QUEUES = {"arq", "celery", "django_tasks", "django_tasks_db", "dramatiq", "faststream", "kombu", "rq"}
 
