@@ -56,7 +56,7 @@ def test_failing_target_causes_a_notification_with_its_trace(tmp_path):
             arguments = [*agent_flags, "--location=office"]
             with running_command(tmp_path / "agent.log", *arguments, module="spanhouse_agent", cold=True):
                 eventually(lambda: shop()["locations_up"] == 2)
-                eventually(lambda: len(server.get_json("/api/v1/nodes")["nodes"]) == 2)
+                eventually(lambda: len(server.get_json("/api/v1/nodes")["nodes"]) == 1)  # both agents run on this host
 
                 target.respond = lambda request: (503, "no stock")
                 alert = eventually(lambda: notified("firing"))[0]
