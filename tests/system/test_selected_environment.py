@@ -58,7 +58,7 @@ REQUESTS = {
     "/api/v1/logs": [{}, {"traces": "status = error"}],
     "/api/v1/important-traces": [{"reason": "pinned"}],
     "/api/v1/select/stacks": [{"q": None}],
-    "/api/v1/services/{service}/health": [{"window": "1h"}],
+    "/api/v1/services/{service}/health": [{"window": "12h"}],  # the test can start hours after the import
     "/api/v1/insights/overview": [{"at": START}],
     "/api/v1/diff": [{"baseline_q": "duration > 1ns"}],
     "/api/v1/explain": [{"from": END // SECOND - 300}],
