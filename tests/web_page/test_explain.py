@@ -234,14 +234,16 @@ def test_controls_set_parameters(session: BrowserSession) -> None:
     page.get_by_role("checkbox", name="cart").click()
     page.keyboard.press("Escape")
     page.get_by_label("Operation").select_option("GET /cart")
+    expect(page.get_by_role("region", name="Mean latency")).to_contain_text("30 ms → 30 ms")
+    expect(summary(page)).to_contain_text("No service has changed")
     page.get_by_role("button", name="p95").click()
     expect(page.get_by_role("region", name="Latency (p95)")).to_contain_text("30 ms → 30 ms")
-    expect(summary(page)).to_contain_text("No service has changed")
+    expect(summary(page)).to_contain_text("p95, which needs 60: 54 in the baseline and 30 in the window")
 
     page.get_by_role("button", name="Baseline: The hour before").click()
     with page.expect_request(API) as request:
         page.get_by_role("button", name="A day earlier").click()
-    expect(summary(page)).to_contain_text("Not enough data")
+    expect(summary(page)).to_contain_text(": 0 in the baseline")
     sent = query_of(request.value.url)
     assert query_of(page.url) | {"from": ["now-15m"], "onset": ["auto"]} == sent | {"tenant": ["mix"]}
     assert int(sent["baseline_to"][0]) - int(sent["baseline_from"][0]) == 900 * 10**9
