@@ -62,7 +62,8 @@ def test_file_gives_the_same_answers_as_the_stored_trace(server):
 
     eventually(lambda: json.loads(stored("")) == trace["otlp"])
     assert json.loads(stored("?view=columns")) == trace["columns"]
-    assert json.loads(stored("/analysis")) | {"meta": None} == trace["analysis"] | {"meta": None, "calls": None}
+    without_options = dict.fromkeys(("meta", "calls", "outline"))
+    assert json.loads(stored("/analysis")) | {"meta": None} == trace["analysis"] | without_options
     assert trace["analysis"]["clock_corrections"]
     assert view(server, stored(""))[1]["trace"] == trace
     assert server.get(path)[0] == 404
