@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from itertools import groupby
 from typing import NamedTuple
 
 import numpy as np
@@ -51,7 +52,7 @@ class IdMask(NamedTuple):
 class RequestTemplate:
     """An encoded request, the positions of its ids and timestamps, and the ids of its spans.
 
-    distinct_ids: without the equal copies of a span. A copy from another resource is not equal.
+    distinct_ids: without the copies of a span.
     """
 
     body: Bytes
@@ -75,7 +76,7 @@ class RequestTemplate:
 
     def fingerprint(self, mask: IdMask) -> Fingerprint:
         """Return the fingerprint of the request that `render` returns for the same mask."""
-        # Equal copies of a span are stored once.
+        # Copies of a span are stored once.
         ids = self.distinct_ids ^ mask.span_id.view("<u8")[0]
         return Fingerprint(len(ids), int(np.bitwise_xor.reduce(ids)), int(ids.sum(dtype=np.uint64)))
 
@@ -90,31 +91,31 @@ def group_by_resource(workload: Workload) -> list[list[ExportedSpan]]:
 
 def batch_by_sdk(workload: Workload) -> list[RequestTemplate]:
     """Create requests of up to 512 spans of one service, so that client and server span are in different requests."""
-    batches = [
-        spans[start : start + SDK_SPANS]
-        for spans in group_by_resource(workload)
-        for start in range(0, len(spans), SDK_SPANS)
-    ]
+    batches = [batch for spans in group_by_resource(workload) for batch in _split(spans, SDK_SPANS)]
     return [create_template(workload, spans) for spans in sorted(batches, key=lambda spans: spans[-1].end)]
 
 
 def batch_by_gateway(workload: Workload) -> list[RequestTemplate]:
     """Create requests of up to 8,192 spans of all services and at most 4 MB."""
-    return [create_template(workload, spans) for spans in _split(sorted(workload.spans, key=lambda span: span.end))]
+    batches = _split(sorted(workload.spans, key=lambda span: span.end), GATEWAY_SPANS)
+    return [create_template(workload, spans) for spans in batches]
 
 
 PACKAGINGS: dict[str, Callable[[Workload], list[RequestTemplate]]] = {"SDK": batch_by_sdk, "gateway": batch_by_gateway}
 
 
-def _split(spans: Iterable[ExportedSpan]) -> Iterator[list[ExportedSpan]]:
+def _split(spans: Iterable[ExportedSpan], max_spans: int) -> Iterator[list[ExportedSpan]]:
+    """Keep the copies of a span together. Apart, both may be stored until a correction, long after a burst."""
     batch: list[ExportedSpan] = []
     size = 0
-    for span in spans:
-        if len(batch) == GATEWAY_SPANS or size + len(span.message.body) > GATEWAY_BYTES:
+    for _, group in groupby(spans, key=id):
+        copies = list(group)
+        added_size = sum(len(span.message.body) for span in copies)
+        if len(batch) + len(copies) > max_spans or size + added_size > GATEWAY_BYTES:
             yield batch
             batch, size = [], 0
-        batch.append(span)
-        size += len(span.message.body)
+        batch += copies
+        size += added_size
     if batch:
         yield batch
 

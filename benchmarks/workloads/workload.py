@@ -118,8 +118,7 @@ class Workload:
                 links=[link.context for link in links],
                 error=error,
             )
-            for _ in range(copies):
-                self.spans.append(ExportedSpan(self._random_instance(service), start + duration, message))
+            self.spans += [ExportedSpan(self._random_instance(service), start + duration, message)] * copies
             self.expected.durations.setdefault(Operation(service, name, KIND_NAMES[kind]), []).append(duration)
         return span
 
