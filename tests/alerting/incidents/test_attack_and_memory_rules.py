@@ -118,13 +118,15 @@ def test_only_a_surge_from_few_unusual_clients_is_a_flood(system):
 
 
 def test_steps_of_requests_do_not_hide_a_flood(system):
+    parents = requests("agent", [6, 7], crowd(1))
     steps = [
-        span("queue.put", kind=SERVER, parent=b"requests", start=at(minute) * MILLISECOND) for minute in [6, 7] * 700
+        ("agent", span("queue.put", kind=SERVER, parent=parent, start=parent.start_time_unix_nano))
+        for _, parent in parents * 700
     ]
-    for step in steps:
+    for _, step in steps:
         step.flags = 0x100  # the parent is local
 
-    alerts = find_floods(system, {"agent": (crowd(60), ["203.0.113.7"] * 600)}, [("agent", step) for step in steps])
+    alerts = find_floods(system, {"agent": (crowd(60), ["203.0.113.7"] * 600)}, parents + steps)
 
     assert [alert.annotations["summary"] for alert in alerts] == ["agent is flooded by 203.0.113.7"]
 

@@ -31,6 +31,7 @@ OWN_RULES = {
     "RetentionShortened": ("spanhouse_size_limit_retention_seconds{", "3600x120", ZERO),
     "SizeLimitExceeded": ("spanhouse_size_limit_excess_bytes{", "1x120", "0x49 1x20"),
     "RollupLags": ("spanhouse_edge_rollup_lag_seconds{", "301x120", "299x120"),
+    "CorrectionsLag": ("spanhouse_correction_lag_seconds{", "301x120", "299x120"),
     "MetricRollupLags": ("spanhouse_metric_rollup_lag_seconds{", "3601x120", "3599x120"),
     "TooManyParts": ("spanhouse_table_max_parts_per_partition{", "701x120", "699x120"),
     "QueriesFail": ('spanhouse_query_requests_failed_total{problem="store-error",', GROWING, "0x57 1x20"),
