@@ -22,7 +22,7 @@ from spanhouse_alerting.evaluation.waiting import Wait
 type MatchGroups = Callable[[Sequence[str], str], Sequence[Sequence[str] | None]]
 
 
-_GROWTH = 8
+_GROWTH = 8  # five evaluations then cover a week without a change
 
 
 class _Selectors(SelectorReader):

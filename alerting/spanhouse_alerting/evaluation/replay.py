@@ -27,7 +27,7 @@ class Replay:
 
     alerts: the last version of each episode, by `active_at`. Value and annotations are those of its last change.
     rules: their status at the last instant, followed by that of the evaluated rules of other groups. A rule whose
-    query fails has the error there, and no alerts.
+    query fails has the error there, and its alerts no longer change.
     """
 
     alerts: tuple[Alert, ...]
@@ -70,7 +70,7 @@ async def replay(
     tracker = AlertTracker({}, rules, options)
     await Round(queries, now, options, rules, tracker).run(jobs)
     for job in jobs:
-        if job.later and not job.status.error:
+        if job.later and job.waits_since is None:  # it has not stopped to wait for exact calls
             problem = f"{job.status.name} reads its own results, so it is evaluated step by step"
             raise BadExpression(f"{problem}, and time ran out before {job.later.count:,} instants; use a shorter range")
     episodes = await to_thread.run_sync(lambda: sorted(tracker.episodes(), key=lambda alert: alert.active_at))

@@ -90,7 +90,7 @@ class Round:
         """
         await self._run_jobs(stage, all_jobs)
         deadline = time.monotonic() + _MAX_STEPWISE_SECONDS
-        while unfinished := [job for job in stage if job.later and self._can_continue(job)]:
+        while unfinished := [job for job in stage if job.later and job.can_continue]:
             if time.monotonic() >= deadline:
                 for job in unfinished:
                     job.status = replace(job.status, waits_since=job.later.start if job.later else None)
@@ -99,15 +99,12 @@ class Round:
                 job.resume()
             await self._run_jobs(unfinished, all_jobs)
 
-    def _can_continue(self, job: Job) -> bool:
-        """Return whether a job goes on. A replay shows only its last status, so there it ends at the first error."""
-        return job.can_continue and bool(self.recorder or not job.status.error)
-
     async def _run_jobs(self, jobs: Sequence[Job], all_jobs: Sequence[Job]) -> None:
-        for job in jobs:
-            if job.rule.reads_own_series:
-                job.keep_first(1)
         reader = self._reader = self._reader or await self._open_reader(all_jobs)
+        for job in jobs:
+            # In a replay, a rule reads the stored series of its metric if there are any.
+            if job.rule.reads_own_series and (self.recorder or job.rule.definition.record not in reader.catalogue):
+                job.keep_first(1)
         recorded: dict[Job, RuleResult] = {}
         for first in range(0, len(jobs), _BATCH_SIZE):
             batch, reads = await to_thread.run_sync(self._plan, jobs[first : first + _BATCH_SIZE], reader.catalogue)
@@ -237,6 +234,8 @@ class Round:
                 raise
             except Exception as error:  # of any kind, because it must not affect other rules
                 _fail(job, error)
+                if self.recorder is None:  # a replay shows only the last status
+                    job.later = None
         return recorded
 
     def _inherit_waits(self, job: Job) -> list[Wait]:

@@ -111,6 +111,13 @@ async def test_replay_passes_the_series_of_a_rule_to_its_next_instant(scenario):
     assert [episode(alert) for alert in result.alerts] == [(3, 3, 4)]
 
 
+async def test_replay_reads_the_stored_series_of_the_metric_that_a_rule_records(scenario):
+    await scenario.store(series("load", "1 9 9 1", host="a"))
+    rules = group({"record": "load", "expr": 'sum(load{host!=""})'}, {"alert": "Total", "expr": 'load{host=""} > 5'})
+    result = await replay(scenario.queries, rules, at(0), at(3), at(3), scenario.options)
+    assert [episode(alert) for alert in result.alerts] == [(1, 1, 3)]
+
+
 async def test_replay_passes_the_alerts_of_a_rule_to_its_next_instant(scenario):
     await scenario.store(series("load", "1 9" + " 4" * 20 + " 1 4 9 4"))
     result = await replay(scenario.queries, group(HYSTERESIS), at(0), at(25), at(25), scenario.options)
