@@ -52,7 +52,8 @@ SELECT series, period, sum(total) / sum(points) AS mean, min(lowest) AS low, max
 FROM
 (
     SELECT series, period, began, min(at) - began >= {_MAX_COLLECTION_MS} AS has_start,
-        began < min(at) AND began - if(has_start, 0, {_EXPORT_INTERVAL_MS}) >= first AS is_new,
+        if(max(at) > min(at), (max(at) - min(at)) / (count() - 1), {_EXPORT_INTERVAL_MS}) AS export_interval,
+        began < min(at) AND began - if(has_start, 0, export_interval) >= first AS is_new,
         countIf(at >= first) AS points, sumIf(number, at >= first) AS total,
         minIf(number, at >= first) AS lowest, maxIf(number, at >= first) AS highest,
         has_start AND began >= first - {_LOOKBACK_MS} AND min(at) >= first AS counts_from_zero,

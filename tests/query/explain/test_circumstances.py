@@ -77,12 +77,12 @@ def test_restarts_are_counted_by_the_oldest_counter(service, tenant, compare, re
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("first_export", "restarts"), [(30, False), (90, True)])
-def test_counter_that_is_dated_from_its_first_export_began_earlier(service, tenant, compare, first_export, restarts):
-    at = WINDOW + first_export * SECOND
+@pytest.mark.parametrize(("exports", "restarts"), [([30], False), ([30, 90], False), ([90], True), ([15, 20], True)])
+def test_counter_that_is_dated_from_its_first_export_began_earlier(service, tenant, compare, exports, restarts):
+    times = [WINDOW + seconds * SECOND for seconds in exports]
     usual = [number(total(time, 0.01, 0.01), at=time, started=STARTED) for time in TIMES if time < WINDOW]
-    first = number(0.5, at=at, started=at - SECOND // 100)
-    feed(service, tenant, {"web": [counter("process.cpu.time", *usual, first, unit="s")]})
+    later = [number(0.5, at=at, started=times[0] - SECOND // 100) for at in times]
+    feed(service, tenant, {"web": [counter("process.cpu.time", *usual, *later, unit="s")]})
 
     assert reasons(compare(slower)) == ["Processes of web started or restarted at least once."] * restarts
 
