@@ -105,7 +105,7 @@ _SERVER_PASSWORD = re.compile(
     r'(?!\d+[/?,;][^\s"@]{0,256}=[^=@])(?P<value>[^\s"@]{1,256}(?:@[\w/+.~%!$*-]{0,64}){0,8})(?=@)'
 )
 _DSN_PASSWORD = re.compile(r'(?<![\w.-])[\w.-]{1,64}:(?P<value>[^\s:"]{1,256})(?=@(?:tcp|unix)\()')
-_MAX_COMMAND_LENGTH = 512  # before the option with a password
+_MAX_COMMAND_LENGTH = 1024  # before the option with a password
 _CURL = re.compile(r"\bcurl ")
 _COMMAND_END = re.compile(r"[\n|;&]")
 _CURL_OPTION = r" (?:-[fiksvLS]{0,4}[uU][ =]?|--(?:proxy-)?user[ =])"

@@ -112,15 +112,13 @@ def scrub_text(text: str) -> str:
 def change_strings(text: str, change: Callable[[str], str], depth: int = 0) -> str:
     """Apply a function to a text, or to each of its strings if it is JSON with escapes.
 
-    A line such as `INFO called {"url":"…"}` gets both, so the function must leave its own result unchanged.
+    A line such as `INFO called {"url":"…"}` gets both. The whole comes first, since what follows may not be JSON.
     """
-    opening = _JSON_OPENING.search(text) if "\\" in text and depth < _MAX_JSON_DEPTH else None
-    result = text
-    if opening:
-        prefix, document = text[: opening.start()], text[opening.start() :]
+    may_decode = "\\" in text and depth < _MAX_JSON_DEPTH
+    result = text if may_decode and _JSON_START.match(text) else change(text)
+    if may_decode and (opening := _JSON_OPENING.search(result)):
+        prefix, document = result[: opening.start()], result[opening.start() :]
         result = prefix + _BETWEEN_QUOTES.sub(lambda match: _change_json_string(match[0], change, depth), document)
-    if not (opening and _JSON_START.match(text)):
-        result = change(result)
     if result != text and _JSON_START.match(text):  # in place of a number, [card] needs quotes
         return _STRING_OR_BARE_CARD.sub(lambda match: match[1] or '"[card]"', result)
     return result

@@ -53,6 +53,7 @@ HARMLESS = [
 # No part of the password may remain.
 WITH_DIVIDED_PASSWORD = [
     *[(template, "cold winter") for template in ('curl -u "al:§" -s', "curl -u al:'§' -s", "mysql -p'§' shop")],
+    *[("""d["k"] curl -u 'al:§'""", r"Zq9\tXk27w"), ("""INFO {"a":"\\n"} mysql -p'§'""", 'Zq9"Xk27w')],
     (r'msg="curl -u \"al:§\"" a="b"', "cold winter"),
     *[("postgres://al:§@db/shop?user=al@shop", password) for password in ("x@ee5/x", "cold@ee5/winter")],
 ]
