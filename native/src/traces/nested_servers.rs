@@ -41,9 +41,11 @@ pub fn nest_servers<'a>(
         entries[span.index].marks |= marks::NESTED_SERVER;
         entries[span.index].entry_type = if speaks_protocol(span) { EntryType::Nested } else { EntryType::None };
 
+        let by_parts = entries[span.index];
         let (content, entry) = (read_content(span.message, Attributes::default())?, &mut entries[request.index]);
         entry.marks |= marks::NESTED_FAILURE * u8::from(content.outcome(span.kind).has_failed);
-        entry.has_nested_error_status |= content.status == Status::Error;
+        entry.marks |= by_parts.marks & marks::NESTED_FAILURE;
+        entry.has_nested_error_status |= content.status == Status::Error || by_parts.has_nested_error_status;
         if let Some(route) = content.attributes.first_text(&["http.route"]) {
             names.entry(request.index).or_default().route.get_or_insert_with(|| route.into_owned());
         }

@@ -9,7 +9,7 @@ use super::span::{Header, SpanId, TraceId};
 use crate::short_texts::is_equal;
 
 /// In Zipkin, a client, its server and their parts share an id. The limit bounds the search if all spans do.
-const MAX_SPANS_WITH_ONE_ID: usize = 16;
+pub const MAX_SPANS_WITH_ONE_ID: usize = 16;
 
 /// The spans of a segment. A span whose parent is not among them may be called by another service.
 pub struct Parents<'a> {

@@ -10,7 +10,7 @@ use foldhash::HashMap;
 
 use super::decoding::read_content;
 use super::entries::Entry;
-use super::parents::Parents;
+use super::parents::{MAX_SPANS_WITH_ONE_ID, Parents};
 use super::shared_ids::has_derived_id;
 use super::span::{Header, Status, marks};
 use crate::attributes::Attributes;
@@ -25,9 +25,10 @@ pub fn mark_failed_parts<'a>(headers: &'a [Header<'a>], entries: &mut [Entry], p
     }
     for part in headers.iter().filter(|span| span.may_be_part()) {
         let with_derived_id = servers.get(&(part.trace_id, part.span_id)).into_iter().flatten().copied();
-        let candidates = parents.with_ids(part, part.trace_id, part.span_id).chain(with_derived_id);
-        let own = candidates.filter(|span| !span.may_be_part() && span.has_service_of(part));
-        if let Some(span) = own.min_by_key(|span| (span.start.abs_diff(part.start), span.span_id)) {
+        let candidates =
+            parents.with_ids(part, part.trace_id, part.span_id).chain(with_derived_id.take(MAX_SPANS_WITH_ONE_ID));
+        let whole_spans = candidates.filter(|span| !span.may_be_part() && span.has_service_of(part));
+        if let Some(span) = whole_spans.min_by_key(|span| (span.start.abs_diff(part.start), span.span_id)) {
             let (content, entry) = (read_content(part.message, Attributes::default())?, &mut entries[span.index]);
             entry.marks |= marks::NESTED_FAILURE * u8::from(content.outcome(span.kind).has_failed);
             entry.has_nested_error_status |= content.status == Status::Error;

@@ -149,6 +149,17 @@ def test_error_tag_in_a_request_of_its_own_fails_its_span(service, failed, posit
 
 
 @pytest.mark.slow
+def test_error_tag_of_a_nested_server_fails_the_outer_request(service):
+    inner = record("d4", "a1", "edge", "GET /inner", "SERVER", 100, 8000)
+    tenant = send(service, [[ROOT, inner], [record("d4", "a1", "edge", None, tags={"error": "x"})]])
+
+    correct(service)
+
+    (row,) = service.get("/api/v1/services", tenant=tenant)["services"]
+    assert (row["requests"], row["errors"]) == (1, 1)
+
+
+@pytest.mark.slow
 def test_part_that_arrives_between_its_parent_and_its_span_is_merged(service):
     tenant = send(service, [[ROOT], [record("b2", "a1", "edge", None, tags={"early": "yes"})], [CLIENT]])
 
