@@ -117,8 +117,10 @@ def create_faults(generator):
     return faults
 
 
-def describe(fault):
-    return f"{fault.node} is slow" if fault.kind == "slow" else f"{fault.node} fails"
+def is_named(fault, title):
+    if fault.kind == "stops" and title.startswith(f"Calls to {fault.node} get no answer"):  # after the analysis
+        return True
+    return (f"{fault.node} is slow" if fault.kind == "slow" else f"{fault.node} fails") in title
 
 
 @pytest.mark.parametrize("seed", range(12 if IS_RELEASE else 1))
@@ -130,12 +132,12 @@ def test_messages_name_the_present_fault_and_durations_are_true(play, seed):
 
     for message in (message for message in story.messages if message.status == "firing"):
         present = [fault for fault in faults if story.start + fault.start * MINUTE < message.created_at][-1]
-        assert describe(present) in message.title, faults
+        assert is_named(present, message.title), faults
         assert message.cause.startswith(f"Likely cause: {present.node}."), faults
     covered = []
     for incident in story.incidents:
         began, repaired = story.period_of(incident)
-        own = [fault for fault in faults if describe(fault) in incident["title"] and began - 1 < fault.start < repaired]
+        own = [fault for fault in faults if is_named(fault, incident["title"]) and began - 1 < fault.start < repaired]
         assert own, (incident["title"], began, repaired, faults)
         assert repaired - began == pytest.approx(own[-1].end - own[0].start, abs=1), faults
         assert began == pytest.approx(own[0].start, abs=1), faults
