@@ -12,7 +12,7 @@ SELECT client, client_type, server, server_type, connection, toUnixTimestamp(min
     client_ns, server_ns, gap_ns, slowest.duration, failed.duration, typical.duration, named, found, missing
 FROM service_edges_1m
 """
-_ORDER = "ORDER BY at, client, client_type, server, server_type, connection"
+_ORDER = "ORDER BY at, client, client_type, server, server_type, connection, environment, view, workload_client"
 MINUTE_ROWS = f"""
 {_COLUMNS}
 WHERE tenant = {{tenant:String}} AND stamp = 0
