@@ -151,6 +151,7 @@ def test_secrets_are_those_of_the_readme(manifests):
         for secret, flags in re.findall(r"create secret generic (\S+)(.*)", README)
         for key in re.findall(r"--from-literal=(\w+)=", flags)
     }
+    documented |= {"/".join(match) for match in re.findall(r'patch secret (\S+) .*"stringData": {"(\w+)"', README)}
     sources = [entry.get("valueFrom", {}) for container in containers(manifests) for entry in container["env"]]
     used = {"{name}/{key}".format(**source["secretKeyRef"]) for source in sources if "secretKeyRef" in source}
     assert used == documented

@@ -42,7 +42,7 @@ spec:
             secretKeyRef:
               name: spanhouse-store
               key: password
-        # Without this key in the secret, everybody can read without a login.
+        # Without this key in the secret, users must sign in.
         - name: SPANHOUSE_ACCESS
           valueFrom:
             secretKeyRef:

@@ -16,6 +16,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(500)]
 
 MIB = 1 << 20
 CONFIGURATION = {"data_dir": "/var/lib/spanhouse", "http": "0.0.0.0:8080", "otlp_http": "0.0.0.0:4318"}
+CONFIGURATION["access"] = "open"  # only the network of the test reaches it
 CONFIGURATION |= {name.removeprefix("SPANHOUSE_").lower(): text for name, text in PATIENCE.items()}
 FILES = {
     "etc/passwd": "root:x:0:0::/root:/bin/sh\nspanhouse:x:900:900::/var/lib/spanhouse:/bin/false\n",
