@@ -30,7 +30,7 @@ x-options: &options
   SPANHOUSE_STORE_DATABASE: spanhouse
   SPANHOUSE_STORE_USER: spanhouse
   SPANHOUSE_STORE_PASSWORD: &password ${SPANHOUSE_STORE_PASSWORD:?set a password}
-  # Taken from .env or the shell. If neither has it, it is not set, and everybody can read without a login.
+  # Taken from .env or the shell. If neither has it, it is not set, and users must sign in.
   SPANHOUSE_ACCESS:
 
 services:
