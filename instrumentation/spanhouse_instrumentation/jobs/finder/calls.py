@@ -79,7 +79,7 @@ class Calls:
         """Start a span if a call may be a job, and return whether it is."""
         parent = get_current_span()
         outer = self._first_calls.get(id(parent))
-        if outer is None and (is_open_request(parent) or _context_of(parent).is_valid):
+        if outer is None and _is_traced_work(parent):
             return False
         caller = self._callers.find(frame)
         if caller is None or (not function.is_job and is_signal_handler(frame)):
@@ -154,6 +154,12 @@ class Calls:
         forget(call.span)
         self._first_calls.pop(id(call.span), None)
         vars(call.span).pop("get_span_context", None)
+
+
+def _is_traced_work(span: Any) -> bool:
+    """Return whether a current span belongs to work that has a span, or will have one."""
+    starts_when_used = not hasattr(span.__class__, "get_span_context")  # as that of a message from SQS
+    return starts_when_used or is_open_request(span) or _context_of(span).is_valid
 
 
 def _context_of(span: Any) -> SpanContext:

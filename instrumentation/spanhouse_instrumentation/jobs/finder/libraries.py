@@ -44,8 +44,8 @@ _TRACED_QUEUES = {"arq", "celery", "django_tasks", "django_tasks_db", "dramatiq"
 TRACED_PACKAGES = {module.partition(".")[0] for module in MODULES.values()} | _TRACED_QUEUES
 """Their work has spans with the right outcome. What else they call is a hook."""
 
-NO_WORKERS = {*_TRACED_QUEUES, "_pytest", "alembic", "joblib"}
-"""These look like workers, but run hooks, tests, migrations, or the parts of one computation."""
+NO_WORKERS = {*_TRACED_QUEUES, "_pytest", "alembic", "joblib", "scrapy"}
+"""These look like workers, but run hooks, tests, migrations, or the parts of one computation or crawl."""
 
 AGENT_FRAMEWORKS = {"agents", "agno", "autogen", "crewai", "langchain", "langchain_core", "langgraph", "llama_index"}
 AGENT_FRAMEWORKS |= {"smolagents"}
