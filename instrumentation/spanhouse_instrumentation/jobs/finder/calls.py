@@ -79,7 +79,7 @@ class Calls:
         """Start a span if a call may be a job, and return whether it is."""
         parent = get_current_span()
         outer = self._first_calls.get(id(parent))
-        if outer is None and _is_traced_work(parent):
+        if outer is None and (starts_when_used(parent) or is_open_request(parent) or _context_of(parent).is_valid):
             return False
         caller = self._callers.find(frame)
         if caller is None or (not function.is_job and is_signal_handler(frame)):
@@ -156,10 +156,9 @@ class Calls:
         vars(call.span).pop("get_span_context", None)
 
 
-def _is_traced_work(span: Any) -> bool:
-    """Return whether a current span belongs to work that has a span, or will have one."""
-    starts_when_used = not hasattr(span.__class__, "get_span_context")  # as that of a message from SQS
-    return starts_when_used or is_open_request(span) or _context_of(span).is_valid
+def starts_when_used(span: object) -> bool:
+    """Return whether a current span stands for one that any question would start, as for a message from SQS."""
+    return not hasattr(span.__class__, "get_span_context")
 
 
 def _context_of(span: Any) -> SpanContext:

@@ -21,7 +21,7 @@ from spanhouse_instrumentation.concurrency.threads import has_span, is_open_requ
 from spanhouse_instrumentation.errors import suppress_errors, warn_once
 from spanhouse_instrumentation.import_hooks import when_imported
 from spanhouse_instrumentation.jobs.finder.callers import Callers
-from spanhouse_instrumentation.jobs.finder.calls import Calls
+from spanhouse_instrumentation.jobs.finder.calls import Calls, starts_when_used
 from spanhouse_instrumentation.jobs.finder.failures import Failures
 from spanhouse_instrumentation.jobs.finder.frames import package_of, read_way
 from spanhouse_instrumentation.jobs.finder.functions import Function, can_be_job, find_name
@@ -142,7 +142,7 @@ class Finder:
             self._callers.workers.is_test_run = True
         if name not in _SUBMISSIONS:
             return _monitoring.DISABLE
-        if not has_span():
+        if not (starts_when_used(get_current_span()) or has_span()):
             self._callers.notice_submission(frame)
         return None
 
