@@ -25,6 +25,7 @@ VERSION_TEMPLATES = {
     "deploy/kubernetes/base/kustomization.yaml": ("newTag: {}",),
     "deploy/kubernetes/overlays/cluster/kustomization.yaml": ("newTag: {}",),
     "deploy/kubernetes/overlays/node-agents/kustomization.yaml": ("newTag: {}",),
+    "docs/reference/api-examples.json": (r"\"version\": \"{}\"",),
     "instrumentation/pyproject.toml": ('\nversion = "{}"',),
     "native/Cargo.lock": ('name = "spanhouse-native"\nversion = "{}"',),
     "native/Cargo.toml": ('name = "spanhouse-native"\nversion = "{}"',),
