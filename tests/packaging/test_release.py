@@ -129,7 +129,7 @@ def test_changelog_needs_changes_for_this_version(text):
 @pytest.mark.slow
 def test_release_is_one_commit_with_an_annotated_tag(checkout):
     shutil.copytree(ROOT / "tests/support", checkout / "tests/support")
-    shutil.copytree(ROOT / "docs", checkout / "docs")
+    shutil.copytree(ROOT / "docs", checkout / "docs", dirs_exist_ok=True)
     (checkout / RECORD).write_text("{}")
     commit(checkout, RECORDER, (ROOT / RECORDER).read_text("utf-8"))
 
