@@ -111,14 +111,16 @@ _COMMAND_END = re.compile(r"[\n|;&]")
 _CURL_OPTION = r" (?:-[fiksvLS]{0,4}[uU][ =]?|--(?:proxy-)?user[ =])"
 _USER = r"""[^\s:'"\\]{0,256}:"""
 # The names of a database and its tables can come first. Only the option for a user or a host tells them from prose.
-_MYSQL = r"\bmysql(?:dump)? (?:(?:\w[\w-]{0,63} ){1,4}(?=(?:-[^\n|;&]{0,512}? )?--?[uh]))?(?:-[^\n|;&]{0,512}? )??-p"
+_MYSQL = r"\bmysql(?:dump)? (?:(?:\w[\w-]{0,63} ){1,4}(?=(?:-[^\n|;&]{0,512}? )?--?[uh]))?"
+_OPTIONS = r"-(?:(?!\bmysql(?:dump)? -)[^\n|;&]){0,512}? "  # not those of the next command
 _QUOTE = r"""(?P<quote>\\?['"])(?![\s,}\]])"""  # not the end of a string around the command
 _ARGUMENT = (
     r"(?!\$[A-Z_{(]|\d+:\d)"
     r"""(?P<value>(?(quote)(?:(?!(?P=quote)).){1,256}(?=(?P=quote))|(?!))|[^\s'"\\]{1,256})"""
 )
 _CURL_PASSWORDS = [re.compile(_CURL_OPTION + start + _ARGUMENT) for start in (_QUOTE + _USER, f"{_USER}(?:{_QUOTE})?")]
-_MYSQL_PASSWORD = re.compile(f"{_MYSQL}(?:{_QUOTE})?{_ARGUMENT}")
+# A command can have a password as its first option, and another later, which overrides it.
+_MYSQL_PASSWORDS = [re.compile(f"{_MYSQL}{options}-p(?:{_QUOTE})?{_ARGUMENT}") for options in ("", _OPTIONS)]
 # As Kubernetes lists the variables of a container, and HAR the headers of a request.
 _NAME_AND_VALUE = re.compile(
     r"""(?P<quote>["'])(?:name|key)(?P=quote): ?(?P=quote)(?P<name>[\w.-]{1,128})(?P=quote),\s{0,64}"""
@@ -221,7 +223,8 @@ def _mask_text(text: str, is_exempt: Exemption) -> str:
         for pattern in _CURL_PASSWORDS:
             text = pattern.sub(lambda match: _mask_password(match) if _is_in_curl(match) else match[0], text)
     if "mysql" in text:
-        text = _MYSQL_PASSWORD.sub(_mask_password, text)
+        for pattern in _MYSQL_PASSWORDS:
+            text = pattern.sub(_mask_password, text)
     return _mask_pairs(_mask_after_names(text), is_exempt)
 
 

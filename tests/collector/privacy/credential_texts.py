@@ -21,6 +21,7 @@ WITH_CREDENTIAL = [
     *["mysql shop -uroot -p§", "mysqldump shop orders -p§ -h db", "curl -ual:§", "curl -su al:§", "curl -u al:'§'"],
     *['{"env":[{"name":"DB_PASSWORD","value":"§"}]}', "[{'key': 'X-Api-Key', 'value': '§'}]"],
     *[r'INFO called {"url":"/a?b=1\u0026key=§"}', "curl -U al:xxx -u al:§", "curl -u al:§ -U al:xxx"],
+    *["mysql -pxxx -p§", "mysql -p§ -pxxx", "mysql -h mysql -u al -p§", "mysql -h mysql shop -p§"],
     r'{"log":"{\"name\":\"DB_PASSWORD\",\"value\":\"§\"}\n"}',
 ]
 HARMLESS = [
